@@ -47,7 +47,7 @@ func TestAnonymousMCPClients(t *testing.T) {
 	wantAnswer(t, "a query", ask(grpcv2.MCPQuery, named+"}"), grpcv2.MCPQueryResponse, `"defaultCredential":"abc"`)
 	wantAnswer(t, "an admin route", stranger(t, s, "GET /v3/admin/ai/mcp?namespaceId=team&mcpName=weather"), "403", "needs a login")
 
-	wantAnswer(t, "closing", administer(t, s, admin, "POST /anonymous/close?namespace=team"), "409", "127.0.0.1 (team)")
+	wantAnswer(t, "closing", administer(t, s, admin, "POST /anonymous/close?namespace=team"), "409", "namespace team: weather")
 	wantAnswer(t, "closing by force", administer(t, s, admin, "POST /anonymous/close?namespace=team&force=true"), "200", "")
 	for _, name := range []string{"weather", "absent"} {
 		wantAnswer(t, "a query in a closed namespace", ask(grpcv2.MCPQuery, `{"namespaceId":"team","mcpName":"`+name+`"}`),

@@ -340,6 +340,7 @@ func TestOpenAPIAnswers(t *testing.T) {
 	c.call(200, "DELETE /tokens/{name}", "name=ci", "")
 	c.call(200, "DELETE /permissions", "role=dev&resource=dev:*:*&action=rw", "")
 	c.call(200, "DELETE /roles", "role=dev", "")
+	c.call(200, "POST /grants", "user=alice&grant=r+dev:*:*", "")
 	c.call(200, "DELETE /users/{name}", "name=alice", "")
 	c.call(200, "POST /anonymous/close", "all=true", "")
 	c.call(200, "POST /signing-keys", "", "")

@@ -92,11 +92,14 @@ type Done struct {
 	Logout *Logout `json:"logout,omitempty"`
 }
 
-// Revoked is the answer to a change that takes access away.
+// Revoked is the answer to a change that gives or takes access.
 type Revoked struct {
 	Done
-	// Notices name the ways in that remain, and the clients that were cut off.
+	// Notices name the ways in that remain, and the clients that were cut off. In a dry run, they say who would gain or lose access.
 	Notices []Notice `json:"notices,omitempty"`
+	// Objections and Plan are set only in a dry run; see [Consequences].
+	Objections []Objection `json:"objections,omitempty"`
+	Plan       string      `json:"plan,omitempty"`
 }
 
 // Permissions is the answer of GET /rollcall/v1/permissions.
@@ -129,11 +132,13 @@ type AccessKey struct {
 	Secret string `json:"secret,omitempty"`
 	User   string `json:"user"`
 	Region string `json:"region,omitempty"`
+	// Creator is as in [Token].
+	Creator string `json:"creator,omitempty"`
 	// Use is only in lists.
 	Use *KeyUse `json:"use,omitempty"`
 }
 
-// KeyUse says whether clients sign with an access key.
+// KeyUse says whether clients use an access key or a token.
 type KeyUse struct {
 	// State is "in-use", "unused", or "unknown" if no client was found but Notices have a warning.
 	State string `json:"state"`
@@ -174,6 +179,9 @@ type KeyClient struct {
 // Tokens is the answer of GET /rollcall/v1/tokens.
 type Tokens struct {
 	Tokens []Token `json:"tokens"`
+	// UsesKnownSince and Unanswered are as in [AccessKeys].
+	UsesKnownSince int64        `json:"usesKnownSince,omitempty"`
+	Unanswered     []Unanswered `json:"unanswered,omitempty"`
 }
 
 // Token is a machine token. The token itself is only in the answer that created it.
@@ -185,6 +193,8 @@ type Token struct {
 	Expires int64   `json:"expires,omitempty"` // absent: never
 	// Creator is the administrator who has created the token, or has kept it when its creator left. It is absent if that is unknown.
 	Creator string `json:"creator,omitempty"`
+	// Use is only in lists.
+	Use *KeyUse `json:"use,omitempty"`
 }
 
 // Grant is one permission of a machine token.

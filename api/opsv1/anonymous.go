@@ -34,7 +34,7 @@ type AnonymousNamespace struct {
 
 // AnonymousClosing is the answer of POST /rollcall/v1/anonymous/close.
 //
-// Without force, the server answers 409 instead of closing if Breaks is not empty, or if Complete is false.
+// The server objects if Breaks is not empty, or if Complete is false.
 type AnonymousClosing struct {
 	// Added and Removed are the changes to the permissions of [AnonymousRole]. Both are empty if nothing was open.
 	Added   []Grant `json:"added"`
@@ -46,7 +46,9 @@ type AnonymousClosing struct {
 	// Complete is false if there may be further clients. The warnings in Notices say why.
 	Complete bool     `json:"complete"`
 	Notices  []Notice `json:"notices,omitempty"`
-	// Plan identifies Added and Removed. Send that of a dry run as ifPlan.
+	// Objections is set only in a dry run.
+	Objections []Objection `json:"objections,omitempty"`
+	// Plan identifies Added, Removed and the subjects of the objections. Send that of a dry run as ifPlan.
 	Plan string `json:"plan"`
 	// Done is false for a dry run.
 	Done bool `json:"done"`

@@ -53,8 +53,11 @@ type ClusterSettings struct {
 // those that have services.
 type Namespaces struct {
 	Namespaces []Namespace `json:"namespaces"`
-	// Notices say who has access to a namespace that has just been created.
+	// Notices say who has access to a namespace that has just been created, or what a dry run would do.
 	Notices []Notice `json:"notices,omitempty"`
+	// Objections and Plan are set only in a dry run.
+	Objections []Objection `json:"objections,omitempty"`
+	Plan       string      `json:"plan,omitempty"`
 }
 
 // Namespace is a namespace with the number of its services.

@@ -154,18 +154,23 @@ func (a *Accounts) ResetAdmin(ctx context.Context, admin, password string) error
 // CreateUser adds a user with a password. The warning says why the password is weak; it is empty
 // if the password is good.
 func (a *Accounts) CreateUser(ctx context.Context, cause command.Cause, name, password string) (warning string, err error) {
-	name, err = UserName(name)
+	c, err := a.newUser(name, password)
 	if err != nil {
 		return "", err
+	}
+	return WeakPassword(c.Name, password), a.propose(ctx, cause, c)
+}
+
+func (a *Accounts) newUser(name, password string) (*CreateUser, error) {
+	name, err := UserName(name)
+	if err != nil {
+		return nil, err
 	}
 	if err := a.checkNameFree(name); err != nil {
-		return "", err
+		return nil, err
 	}
 	hash, err := a.hashNewPassword(password)
-	if err != nil {
-		return "", err
-	}
-	return WeakPassword(name, password), a.propose(ctx, cause, &CreateUser{Name: name, Hash: hash, Generation: a.firstGeneration()})
+	return &CreateUser{Name: name, Hash: hash, Generation: a.firstGeneration()}, err
 }
 
 // ImportUser adds a user with the bcrypt hash of a password, as Nacos stores it.
@@ -206,9 +211,9 @@ func (a *Accounts) known(text string) (string, error) {
 	return user.Name, nil
 }
 
-// DeleteUser removes a user, under all names of its account. It is [Accounts.Dismiss] without a [Fate].
+// DeleteUser removes a user, under all names of its account. It asks nothing; see [Dismissal.IsUnasked].
 func (a *Accounts) DeleteUser(ctx context.Context, cause command.Cause, user string) error {
-	_, err := a.Dismiss(ctx, cause, Dismissal{User: user})
+	_, err := a.Dismiss(ctx, cause, Dismissal{User: user, IsUnasked: true})
 	return err
 }
 
@@ -234,13 +239,13 @@ func (a *Accounts) AddRole(ctx context.Context, cause command.Cause, role, user 
 	return a.propose(ctx, cause, &AddRole{Role: role, User: name})
 }
 
-// DropRole takes a role from a user. If user is empty, it removes the role with its permissions.
+// DropRole takes a role from a user. If user is empty, it removes the role with its permissions. It asks nothing.
 func (a *Accounts) DropRole(ctx context.Context, cause command.Cause, role, user string) error {
 	if user == "" {
 		return a.revoking(ctx, cause, &DropRole{Role: role})
 	}
 	if role == AdminRole {
-		_, err := a.Dismiss(ctx, cause, Dismissal{User: user, KeepsAccount: true})
+		_, err := a.Dismiss(ctx, cause, Dismissal{User: user, KeepsAccount: true, IsUnasked: true})
 		return err
 	}
 	name, err := UserName(user)

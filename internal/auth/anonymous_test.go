@@ -14,6 +14,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/confirm"
 )
 
 // open is a rig with [Config.Anonymous], after its first start.
@@ -56,7 +57,7 @@ func (o *open) admits(namespace string) bool {
 	return refusal == nil
 }
 
-func (o *open) close(order Closing) (opsv1.AnonymousClosing, error) {
+func (o *open) close(order Closing) (ClosingResult, error) {
 	return o.accounts.CloseAnonymous(o.t.Context(), command.Cause{}, order)
 }
 
@@ -195,7 +196,7 @@ func TestNoLaterStartAddsPermissions(t *testing.T) {
 		err := o.accounts.EnsureAnonymous(t.Context(), slog.New(slog.DiscardHandler), true)
 		o.accounts.log = directLog{o.dir}
 		if err == nil {
-			_, _ = o.close(Closing{Force: true})
+			_, _ = o.close(Closing{Accepted: confirm.Everything()})
 		}
 		if logged := o.start(); o.admits("prod") || !strings.Contains(logged, "rollcall permissions add ROLE_ANONYMOUS") {
 			t.Errorf("after %d commands, the next start opens prod, or names no command: %s", stored, logged)
@@ -280,10 +281,10 @@ func TestClosingRefuses(t *testing.T) {
 		order Closing
 		want  string
 	}{
-		"a client":                   {Closing{Namespace: "prod", Clients: using("prod")}, "shop 10.0.0.7 (prod)"},
-		"a client of any namespace":  {Closing{Clients: using("dev")}, "(dev)"},
-		"a caller of /prometheus":    {Closing{Namespace: "prod", Clients: using("*")}, "(*)"},
-		"a namespace nobody created": {Closing{Namespace: "prod", Clients: using("staging")}, "(staging)"},
+		"a client":                   {Closing{Namespace: "prod", Clients: using("prod")}, "prod: shop 10.0.0.7"},
+		"a client of any namespace":  {Closing{Clients: using("dev")}, "namespace dev:"},
+		"a caller of /prometheus":    {Closing{Namespace: "prod", Clients: using("*")}, "namespace *:"},
+		"a namespace nobody created": {Closing{Namespace: "prod", Clients: using("staging")}, "namespace staging:"},
 		"unknown clients": {
 			Closing{Namespace: "prod", Clients: opsv1.Anonymous{Notices: []opsv1.Notice{{Text: "b is silent", Warning: true}}}}, "b is silent",
 		},
@@ -293,7 +294,7 @@ func TestClosingRefuses(t *testing.T) {
 		if _, err := o.close(tt.order); err == nil || !strings.Contains(err.Error(), tt.want) || !o.admits("later") {
 			t.Errorf("%s: got %v, want a refusal with %q, and no change", name, err, tt.want)
 		}
-		tt.order.DryRun, tt.order.Force = true, true
+		tt.order.DryRun, tt.order.Accepted = true, confirm.Everything()
 		if result, err := o.close(tt.order); err != nil || result.Done || !o.admits("prod") {
 			t.Errorf("%s, as a dry run: got %+v, %v", name, result, err)
 		}
@@ -304,7 +305,7 @@ func TestClosingRefuses(t *testing.T) {
 	}
 	for _, namespace := range []string{"prdo", "p*", "*", "prod:*"} {
 		o := newOpen(t)
-		if _, err := o.close(Closing{Namespace: namespace, Created: created, Clients: using(), Force: true}); err == nil || !o.admits("later") {
+		if _, err := o.close(Closing{Namespace: namespace, Created: created, Clients: using(), Accepted: confirm.Everything()}); err == nil || !o.admits("later") {
 			t.Errorf("the namespace %q: got %v", namespace, err)
 		}
 	}
@@ -358,8 +359,8 @@ func TestNarrowingRefusesOnlyLosses(t *testing.T) {
 		{narrow, using("prod", "dev"), false},
 	} {
 		tt.clients.Enabled = true
-		if err := o.accounts.CheckNarrowing(tt.p, &tt.clients); (err != nil) != tt.isRefused {
-			t.Errorf("%v with %+v: got %v", tt.p, tt.clients, err)
+		if found := objectToClosing(o.accounts.planNarrowing(tt.p, &tt.clients)); (found != nil) != tt.isRefused {
+			t.Errorf("%v with %+v: got %v", tt.p, tt.clients, found)
 		}
 	}
 }
@@ -423,7 +424,7 @@ func TestRestoreSaysWhatItOpens(t *testing.T) {
 	if notes := restore(older); notes != "" || !o.admits("prod") {
 		t.Errorf("a backup from before the mode has cut off the clients: %s", notes)
 	}
-	_, _ = o.close(Closing{Force: true})
+	_, _ = o.close(Closing{Accepted: confirm.Everything()})
 	closed := backupOf(o.dir)
 	notes := restore(older)
 	if o.start(); notes != "" || o.admits("prod") {
@@ -447,7 +448,7 @@ func TestAnonymousAtAFollower(t *testing.T) {
 		t.Errorf("a promotion without the role: %q", got)
 	}
 	o.dir.Follow(newOpen(t).dir.Shared(), "root")
-	if _, err := o.close(Closing{Force: true, DryRun: true}); !o.admits("prod") || err == nil {
+	if _, err := o.close(Closing{Accepted: confirm.Everything(), DryRun: true}); !o.admits("prod") || err == nil {
 		t.Errorf("with the primary's role: the closing gives %v", err)
 	}
 	o.cfg.Anonymous = false

@@ -1,9 +1,10 @@
 package auth
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -21,35 +22,42 @@ type Closing struct {
 	// when a wildcard is replaced, because nothing that a stranger sends may become a permission.
 	Created []string
 	// Clients has the present clients of all members.
-	Clients opsv1.Anonymous
-	// Force closes although clients would lose a permission, or may be unknown.
-	Force  bool
-	DryRun bool
+	Clients  opsv1.Anonymous
+	Accepted confirm.Accepted
+	DryRun   bool
 	// IfPlan is the plan of a dry run, or empty; see package confirm.
 	IfPlan string
 }
 
-// CloseAnonymous carries out a [Closing]. It refuses while clients would lose a permission or may be unknown, because a gRPC
+// ClosingResult describes a [Closing], with all its objections.
+type ClosingResult struct {
+	opsv1.AnonymousClosing
+	Found []confirm.Objection
+}
+
+// CloseAnonymous carries out a [Closing]. It objects while clients would lose a permission or may be unknown, because a gRPC
 // provider would vanish only at its next reconnection, perhaps weeks later. If it is interrupted, a second call completes it.
-func (a *Accounts) CloseAnonymous(ctx context.Context, cause command.Cause, order Closing) (opsv1.AnonymousClosing, error) {
+func (a *Accounts) CloseAnonymous(ctx context.Context, cause command.Cause, order Closing) (ClosingResult, error) {
 	if err := a.CatchUp(ctx); err != nil {
-		return opsv1.AnonymousClosing{}, err
+		return ClosingResult{}, err
 	}
 	plan, err := a.planClosing(&order)
 	if err != nil {
-		return opsv1.AnonymousClosing{}, err
+		return ClosingResult{}, err
 	}
-	result := plan.describe(&order)
+	result := ClosingResult{AnonymousClosing: plan.describe(&order)}
+	if len(plan.removed) > 0 {
+		result.Found = objectToClosing(result.AnonymousClosing)
+	}
+	result.Plan = confirm.PlanOf(result.Added, result.Removed, acceptances(result.Found))
 	if order.DryRun {
 		return result, nil
 	}
 	if err := confirm.CheckPlan(order.IfPlan, result.Plan); err != nil {
-		return opsv1.AnonymousClosing{}, err
+		return ClosingResult{}, err
 	}
-	if !order.Force && len(plan.removed) > 0 {
-		if err := checkHarmless(&result); err != nil {
-			return opsv1.AnonymousClosing{}, err
-		}
+	if err := confirm.Check(result.Found, order.Accepted); err != nil {
+		return ClosingResult{}, err
 	}
 	if order.Namespace == "" {
 		err = a.closeAll(ctx, cause)
@@ -155,7 +163,6 @@ func (p *closingPlan) describe(order *Closing) opsv1.AnonymousClosing {
 		Added: WireGrants(p.added), Removed: WireGrants(sortedGrants(removed)), Reopen: WireGrants(sortedGrants(p.reopen)),
 		Breaks: []opsv1.AnonymousNamespace{}, Complete: order.Clients.Complete, Notices: slices.Clone(order.Clients.Notices),
 	}
-	result.Plan = confirm.PlanOf(result.Added, result.Removed)
 	note := func(text phrase.Phrase) {
 		result.Notices = append(result.Notices, opsv1.Notice{Text: text.Text, Code: phrase.Decode[opsv1.Phrase](text.Code)})
 	}
@@ -192,31 +199,30 @@ func WireGrants(grants []Grant) []opsv1.Grant {
 	return list
 }
 
-func listBroken(breaks []opsv1.AnonymousNamespace) string {
-	var names []string
-	for _, n := range breaks {
+// objectToClosing returns an objection for each application that a closing breaks, and for each reason why there may be more.
+func objectToClosing(result opsv1.AnonymousClosing) (found []confirm.Objection) {
+	for _, n := range result.Breaks {
+		byApplication := map[string][]opsv1.KeyClient{}
+		for _, app := range n.Use.Applications { // the list of clients may be cut
+			byApplication[app.Name] = nil
+		}
 		for _, c := range n.Use.Clients {
-			names = append(names, strings.TrimSpace(fmt.Sprintf("%.40s %s (%.40s)", c.Application, c.Address, n.Namespace)))
+			byApplication[c.Application] = append(byApplication[c.Application], c)
+		}
+		for _, app := range slices.Sorted(maps.Keys(byApplication)) {
+			found = append(found, confirm.Objection{Kind: confirm.AnonymousClients, Subject: n.Namespace + "/" + app, Why: phrase.New("anonymous-lose-access",
+				"these clients have no login, and would lose a permission in the namespace %{namespace}.64s: %{names}s",
+				"以下客户端没有登录，将失去命名空间 {namespace} 中的权限：{names}", n.Namespace, cmp.Or(ListNames(nameClients(byApplication[app])), app, "…"))})
 		}
 	}
-	return ListNames(names)
-}
-
-// checkHarmless returns an error if a closing breaks clients, or may do so.
-func checkHarmless(result *opsv1.AnonymousClosing) error {
-	if len(result.Breaks) > 0 {
-		return Refuse(Exists, phrase.New("closing-breaks-clients", "nothing was closed. Give these clients credentials first, or force it: %{names}s",
-			"没有关闭。请先为以下客户端配置凭据，或强制关闭：{names}", listBroken(result.Breaks)))
-	}
 	if result.Complete {
-		return nil
+		return found
 	}
-	var why string
-	if i := slices.IndexFunc(result.Notices, func(n opsv1.Notice) bool { return n.Warning }); i >= 0 {
-		why = result.Notices[i].Text
+	doubts := objectToDoubts(result.Notices)
+	if len(doubts) == 0 {
+		doubts = objectToDoubts([]opsv1.Notice{{Text: "some clients may be unknown", Warning: true}})
 	}
-	return Refuse(Exists, phrase.New("closing-lacks-clients", "nothing was closed, because some clients may be unknown. Try again later, or force it: %s",
-		"没有关闭，因为可能还有未知的客户端。请稍后重试，或强制关闭。", why))
+	return append(found, doubts...)
 }
 
 // hasWildcardFor reports whether r has g also for several namespaces.
@@ -264,30 +270,4 @@ func (r *Rights) includes(g compiled, namespace string) bool {
 		}
 	}
 	return true
-}
-
-// CheckNarrowing is the check of [Accounts.CloseAnonymous] for the deletion of a permission of [AnonymousRole], or of
-// the whole role if p has no resource.
-func (a *Accounts) CheckNarrowing(p Permission, clients *opsv1.Anonymous) error {
-	if a.isReadOnly(&DropPermission{p}) {
-		return nil // the deletion has the better refusal
-	}
-	result := a.planNarrowing(p, clients)
-	return checkHarmless(&result)
-}
-
-// ForeseeNarrowing returns the reasons for which [Accounts.CheckNarrowing] refuses.
-func (a *Accounts) ForeseeNarrowing(p Permission, clients *opsv1.Anonymous) (warnings []opsv1.Notice) {
-	result := a.planNarrowing(p, clients)
-	if len(result.Breaks) > 0 {
-		text := phrase.New("anonymous-lose-access", "these clients have no login, and may lose their access: %{names}s",
-			"以下客户端没有登录，可能失去访问权限：{names}", listBroken(result.Breaks))
-		warnings = append(warnings, opsv1.Notice{Text: text.Text, Code: phrase.Decode[opsv1.Phrase](text.Code), Warning: true})
-	}
-	for _, n := range result.Notices {
-		if n.Warning && !result.Complete {
-			warnings = append(warnings, n)
-		}
-	}
-	return warnings
 }

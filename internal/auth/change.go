@@ -36,6 +36,8 @@ var logCommands = command.Table[Command]{
 	{Name: "auth/keep-logouts", Type: &KeepLogouts{}},
 	{Name: "auth/convert", Type: &Convert{}},
 	{Name: "auth/record", Type: &Record{}},
+	{Name: "auth/narrow-token", Type: &NarrowToken{}},
+	{Name: "auth/grant-access", Type: &GrantAccess{}},
 }
 
 // CommandNames returns the names of all commands that [DecodeChange] knows.

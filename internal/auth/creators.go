@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/confirm"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
@@ -17,7 +18,7 @@ import (
 // Fate says what becomes of the tokens and access keys that a leaving user has created.
 type Fate string
 
-// The fates. Without one, a user who has created credentials cannot leave.
+// The fates. Without one, each of these credentials is an objection, and accepting it keeps the credential.
 const (
 	// FateKeep leaves them valid. The administrator who decides so counts as their creator from then on.
 	FateKeep Fate = "keep"
@@ -25,9 +26,18 @@ const (
 	FateDelete Fate = "delete"
 )
 
+func (f Fate) check() error {
+	if f != "" && f != FateKeep && f != FateDelete {
+		return invalid("credentials", string(f), phrase.New("fate-invalid", `it must be "keep" or "delete"`, "应为 keep 或 delete。"))
+	}
+	return nil
+}
+
 // issued is a valid machine token or access key.
 type issued struct {
-	Name        string // with its kind
+	Name        string // for people
+	id          string // token:NAME, or the ID of a key
+	useKey      string // see [MachineToken.UseKey]
 	creator     string // empty if it is unknown
 	user        string // of a key
 	fingerprint string
@@ -52,11 +62,14 @@ func (doc *document) validIssued(now time.Time) (all []issued) {
 	doc = doc.converted()
 	for _, t := range doc.Tokens {
 		if !t.expired(now) {
-			all = append(all, issued{Name: machineIdentity + t.Name, creator: t.Creator, fingerprint: t.fingerprint(), drop: &DropToken{Name: t.Name}})
+			id := machineIdentity + t.Name
+			all = append(all, issued{Name: id, id: id, useKey: t.UseKey(), creator: t.Creator, fingerprint: t.fingerprint(), drop: &DropToken{Name: t.Name}})
 		}
 	}
 	for _, k := range doc.AccessKeys {
-		all = append(all, issued{Name: k.ID + " (" + k.User + ")", creator: k.Creator, user: k.User, fingerprint: k.fingerprint(), drop: &DropAccessKey{ID: k.ID}})
+		all = append(all, issued{
+			Name: k.ID + " (" + k.User + ")", id: k.ID, useKey: k.ID, creator: k.Creator, user: k.User, fingerprint: k.fingerprint(), drop: &DropAccessKey{ID: k.ID},
+		})
 	}
 	return all
 }
@@ -119,55 +132,87 @@ type Dismissal struct {
 	// KeepsAccount takes only [AdminRole] from the user.
 	KeepsAccount bool
 	Credentials  Fate
+	Accepted     confirm.Accepted
+	// IsUnasked is true if the caller cannot decide, as on Nacos's routes. A refusal would leave more access than either
+	// decision, so the user leaves. The credentials stay, and still name that user as their creator.
+	IsUnasked bool
+}
+
+func (order Dismissal) command(name string) Command {
+	if order.KeepsAccount {
+		return &LeaveRole{Role: AdminRole, User: name}
+	}
+	return &RemoveUser{Name: name}
+}
+
+// dismissible returns the stored name of the user, or the reason for which the order fails whatever is accepted.
+func (a *Accounts) dismissible(order Dismissal) (string, error) {
+	name, err := a.known(order.User)
+	if err != nil {
+		return "", err
+	}
+	return name, a.Try(order.command(name))
+}
+
+// Try returns the error with which a change would fail now, and changes nothing.
+func (a *Accounts) Try(c Command) error {
+	if err := a.checkExpected(c); err != nil {
+		return err
+	}
+	trial := NewDirectory()
+	trial.replace(*a.document(), nil)
+	if a.onlyHere(c) == nil {
+		a.mu.RLock()
+		trial.following = a.following
+		a.mu.RUnlock()
+	}
+	return trial.Apply(c)
+}
+
+func objectToIssued(user string, known []issued) (found []confirm.Objection) {
+	for _, c := range known {
+		found = append(found, confirm.Objection{Kind: confirm.CreatedCredential, Subject: c.id, Why: phrase.New("created-by",
+			"%{name}s stays valid, although %{user}s has created it and may still know its secret", "{name} 仍然有效，而它由 {user} 创建，该用户可能仍知道其内容。", c.Name, user)})
+	}
+	return found
 }
 
 // Dismiss carries out a [Dismissal], and says what has become of the credentials that the user has created.
 func (a *Accounts) Dismiss(ctx context.Context, cause command.Cause, order Dismissal) (outcome Remaining, err error) {
-	if !slices.Contains([]Fate{"", FateKeep, FateDelete}, order.Credentials) {
-		return outcome, invalid("credentials", string(order.Credentials), phrase.New("fate-invalid", `it must be "keep" or "delete"`, "应为 keep 或 delete。"))
+	if err := order.Credentials.check(); err != nil {
+		return outcome, err
 	}
 	if err := a.CatchUp(ctx); err != nil {
 		return outcome, err
 	}
-	name, err := a.known(order.User)
+	name, err := a.dismissible(order) // before any credential is touched
 	if err != nil {
 		return outcome, err
 	}
-	var last Command = &RemoveUser{Name: name}
-	leave := func() error {
-		return a.forEachName(name, func(name string) error { return a.revoking(ctx, cause, &RemoveUser{Name: name}) })
-	}
-	if order.KeepsAccount {
-		last = &LeaveRole{Role: AdminRole, User: name}
-		leave = func() error { return a.revoking(ctx, cause, last) }
-	}
-	if a.wouldRefuse(last) {
-		return outcome, leave() // for its error, before any credential is touched
-	}
 	known, unknown := a.issuedBy(a.document(), name, a.now())
-	if order.Credentials == "" && len(known)+len(unknown) > 0 {
-		return outcome, Refuse(Exists, phrase.New("credentials-undecided",
-			"nothing was changed, because %{user}s may know the secrets of these tokens and access keys: %{names}s. "+
-				"Run `rollcall users delete` or `rollcall roles delete` with --credentials=delete or --credentials=keep",
-			"没有做任何修改，因为 {user} 可能知道以下令牌和访问密钥的内容：{names}。请选择删除还是保留它们。", name, listIssued(slices.Concat(known, unknown))))
+	heir := cause.Actor
+	switch {
+	case order.IsUnasked:
+		heir = ""
+		cause = Despite(cause, objectToIssued(name, known))
+	case order.Credentials == "":
+		err = confirm.Check(objectToIssued(name, known), order.Accepted)
+	case order.Credentials == FateDelete: // they go first, so that the order can be repeated after an interruption
+		err = a.dropIssued(ctx, cause, known)
 	}
-	// The credentials go first, so that the order can be repeated after an interruption.
-	if order.Credentials == FateDelete {
-		if err := a.dropIssued(ctx, cause, known); err != nil {
-			return outcome, err
-		}
-	}
-	if err := leave(); err != nil {
+	if err != nil {
 		return outcome, err
 	}
-	return describeFate(name, order.Credentials, known, unknown), a.settleIssued(ctx, cause, name, known)
-}
-
-// wouldRefuse reports whether a command that removes a user or its role is bound to fail.
-func (a *Accounts) wouldRefuse(c Command) bool {
-	trial := NewDirectory()
-	trial.replace(*a.document(), nil)
-	return trial.Apply(c) != nil || a.onlyHere(c) == nil && a.isReadOnly(c) || a.checkExpected(c) != nil
+	leave := func(name string) error { return a.revoking(ctx, cause, order.command(name)) }
+	if order.KeepsAccount {
+		err = leave(name)
+	} else {
+		err = a.forEachName(name, leave)
+	}
+	if err != nil {
+		return outcome, err
+	}
+	return describeFate(name, order.Credentials, known, unknown), a.settleIssued(ctx, cause, name, heir, known)
 }
 
 func (a *Accounts) dropIssued(ctx context.Context, cause command.Cause, list []issued) error {
@@ -179,9 +224,9 @@ func (a *Accounts) dropIssued(ctx context.Context, cause command.Cause, list []i
 	return nil
 }
 
-// settleIssued passes the kept credentials of a user who has left to the administrator who has kept them. It revokes those
+// settleIssued passes the kept credentials of a user who has left to heir, unless that is empty. It revokes those
 // that the user has created after the decision.
-func (a *Accounts) settleIssued(ctx context.Context, cause command.Cause, name string, decided []issued) error {
+func (a *Accounts) settleIssued(ctx context.Context, cause command.Cause, name, heir string, decided []issued) error {
 	kept := &Record{Creators: map[string]string{}}
 	var late []issued
 	for _, c := range a.document().validIssued(a.now()) {
@@ -189,8 +234,8 @@ func (a *Accounts) settleIssued(ctx context.Context, cause command.Cause, name s
 		case c.creator != name, c.user == name:
 		case !slices.ContainsFunc(decided, func(d issued) bool { return d.fingerprint == c.fingerprint }):
 			late = append(late, c)
-		case cause.Actor != "":
-			kept.Creators[c.fingerprint] = cause.Actor
+		case heir != "":
+			kept.Creators[c.fingerprint] = heir
 		}
 	}
 	if len(kept.Creators) > 0 {

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/confirm"
 )
@@ -104,11 +105,17 @@ func TestLeavingNeedsNoDecision(t *testing.T) {
 	o.must(o.DeleteUser(t.Context(), by("root"), "eve"))
 }
 
-func TestAnyAdministratorMayBeAnUnknownCreator(t *testing.T) {
+func TestUnaskedDismissalKeepsTheCreator(t *testing.T) {
+	o := newAdmins(t)
+	o.token("bob", "bobs", "*")
+	o.must(o.DeleteUser(t.Context(), by("root"), "bob"))
+	o.wantTokens("bobs of bob")
+}
+
+func TestUnknownCreatorStopsNothing(t *testing.T) {
 	o := newAdmins(t)
 	o.token("", "old", "*")
-	wantReason(t, "without a decision", o.DropRole(t.Context(), by("root"), AdminRole, "bob"), Exists)
-	outcome, err := o.Dismiss(t.Context(), by("root"), Dismissal{User: "bob", Credentials: FateDelete})
+	outcome, err := o.Dismiss(t.Context(), by("root"), Dismissal{User: "bob"})
 	if err != nil || len(outcome.Warnings) != 1 || !strings.Contains(outcome.Warnings[0].Text, "token:old") {
 		t.Errorf("got %+v, %v", outcome, err)
 	}
@@ -145,50 +152,85 @@ func TestFollowerKnowsCreators(t *testing.T) {
 	primary.token("bob", "bobs", "*")
 	follower.SetFollowing(Following{Primary: "east", Admin: "root"})
 	follower.Follow(primary.Shared(), "root")
-	wantReason(t, "without a decision", follower.DeleteUser(t.Context(), by("root"), "bob"), Exists)
+	if _, err := follower.Dismiss(t.Context(), by("root"), Dismissal{User: "bob"}); err == nil {
+		t.Error("the follower has no objection")
+	}
 	_, err := follower.Dismiss(t.Context(), by("root"), Dismissal{User: "bob", Credentials: FateDelete})
 	follower.must(err)
 	follower.Follow(primary.Shared(), "root")
 	follower.wantTokens("")
 }
 
+// idle reports that no credential is in use.
+type idle struct{ Clients }
+
+func (idle) Uses(_ context.Context, keys []string) (Uses, error) {
+	uses := Uses{ByKey: map[string]*opsv1.KeyUse{}}
+	for _, key := range keys {
+		uses.ByKey[key] = &opsv1.KeyUse{State: opsv1.KeyUnused}
+	}
+	return uses, nil
+}
+
 func TestOutdatedForecastIsRefused(t *testing.T) {
 	o := newAdmins(t)
-	change := &RemoveUser{Name: "bob"}
-	f, err := o.Foresee(t.Context(), change)
-	o.must(err)
+	foresee := func(fate Fate) Forecast {
+		f, err := o.Foresee(t.Context(), &RemoveUser{Name: "bob"}, fate, idle{})
+		o.must(err)
+		return f
+	}
+	o.token("bob", "first", "*")
+	plan := foresee("").Plan
 	o.token("root", "roots", "*")
-	o.must(o.CheckPlan(t.Context(), change, f.Plan))
+	o.must(foresee(FateDelete).Check(plan, nil))
 	o.token("bob", "bobs", "*")
-	if err := o.CheckPlan(t.Context(), change, f.Plan); !errors.Is(err, confirm.ErrChanged) {
+	if err := foresee(FateDelete).Check(plan, nil); !errors.Is(err, confirm.ErrChanged) {
 		t.Errorf("after a further token: got %v", err)
 	}
 }
 
 func TestLeftOverPermissions(t *testing.T) {
 	o := newAdmins(t)
+	want := func(when, namespace string, subjects ...string) {
+		t.Helper()
+		var got []string
+		for _, objection := range o.ForeseeNamespace(namespace, false).Objections {
+			got = append(got, objection.Subject)
+		}
+		if !slices.Equal(got, subjects) {
+			t.Errorf("%s: got %q, want %q", when, got, subjects)
+		}
+	}
 	p := Permission{Role: "dev", Resource: "stage:*:*", Action: "r"}
 	o.must(o.AddPermission(t.Context(), by("root"), p))
 	o.token("root", "wide", "sta*:*:*")
 	o.token("root", "ci", "stage:*:config/*")
-	o.must(o.CheckNewNamespace("stage")) // they were given in advance
+	want("given in advance", "stage")
 	o.must(o.RetireNamespace(t.Context(), by("root"), "stage"))
-	err := o.CheckNewNamespace("stage")
-	if err == nil || !strings.Contains(err.Error(), "dev (eve) r stage:*:*, token:ci rw stage:*:config/*.") {
-		t.Errorf("got %v", err)
-	}
-	o.must(o.CheckNewNamespace("dev"))
+	want("after the deletion", "stage", "dev r stage:*:*", "token:ci rw stage:*:config/*")
+	want("another namespace", "dev")
 
 	o.must(o.DeleteToken(t.Context(), by("root"), "ci"))
 	o.must(o.DropPermission(t.Context(), by("root"), p))
 	o.must(o.AddPermission(t.Context(), by("root"), p))
-	o.must(o.CheckNewNamespace("stage")) // it was given anew
+	want("given anew", "stage")
 	o.must(o.RetireNamespace(t.Context(), by("root"), "stage"))
-	if o.CheckNewNamespace("stage") == nil {
-		t.Error("the second deletion has left no record")
-	}
-	if o.forget(); o.CheckNewNamespace("stage") == nil {
-		t.Error("revocations have pushed the record out")
+	o.forget()
+	want("after a second deletion and many revocations", "stage", "dev r stage:*:*")
+}
+
+func TestDropLeftOvers(t *testing.T) {
+	o := newAdmins(t)
+	o.must(o.AddPermission(t.Context(), by("root"), Permission{Role: "dev", Resource: "stage:*:*", Action: "r"}))
+	o.token("root", "narrow", "stage:*:*")
+	_, _, err := o.CreateToken(t.Context(), by("root"), "both", []Grant{{"stage:a:*", "r"}, {"prod:*:*", "r"}, {"stage:b:*", "w"}}, 0)
+	o.must(err)
+	o.must(o.RetireNamespace(t.Context(), by("root"), "stage"))
+	o.token("root", "new", "stage:*:*")
+	o.must(o.DropLeftOvers(t.Context(), by("root"), "stage"))
+	o.wantTokens("both of root, new of root")
+	if got := o.MachineTokens()[0].Grants; !slices.Equal(got, []Grant{{"prod:*:*", "r"}}) || o.rightsOf("eve").InNamespace("stage") {
+		t.Errorf("the token has %v, and eve has %v", got, o.rightsOf("eve").Grants())
 	}
 }
 

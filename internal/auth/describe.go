@@ -39,7 +39,7 @@ func Describe(c Command) phrase.Phrase {
 		return Describe((*AddPermission)(c))
 	case *RevokeHere:
 		return phrase.New("only-at-this-site", "%{cause}v, only at this site", "{cause}（仅限本站点）", Describe(c.plain()))
-	case *Revoke, *Record, *Convert, *ExtendSessions, *DropExpiredLogouts, *KeepLogouts:
+	case *Revoke, *Record, *Convert, *GrantAccess, *ExtendSessions, *DropExpiredLogouts, *KeepLogouts:
 		return phrase.Phrase{}
 	case *AddRole:
 		return phrase.New("role-given", "role %{role}q given to user %{user}q", "授予 {user} 角色 {role}", c.Role, c.User)
@@ -62,6 +62,9 @@ func Describe(c Command) phrase.Phrase {
 		return phrase.New("token-created", "token %{name}q created", "创建令牌 {name}", c.Name)
 	case *DropToken:
 		return phrase.New("token-deleted", "token %{name}q deleted", "删除令牌 {name}", c.Name)
+	case *NarrowToken:
+		return phrase.New("token-narrowed", "permissions in namespace %{namespace}q taken from token %{name}q",
+			"收回令牌 {name} 在命名空间 {namespace} 的权限", c.Namespace, c.Name)
 	case *DropExpiredTokens:
 		return phrase.New("expired-tokens-deleted", "tokens that expired before %{date}s deleted",
 			"删除 {date} 之前过期的令牌", time.UnixMilli(c.Before).UTC().Format(time.DateOnly))

@@ -120,12 +120,13 @@ func NewDirectory() *Directory {
 type machine struct {
 	MachineToken
 	identity string // the name of callers with the token; see [Identity]
+	useKey   string
 	rights   *Rights
 }
 
 func newMachine(t MachineToken) (*machine, error) {
 	rights, err := NewRights(t.Grants)
-	return &machine{MachineToken: t, identity: machineIdentity + t.Name, rights: rights}, err
+	return &machine{MachineToken: t, identity: machineIdentity + t.Name, useKey: t.UseKey(), rights: rights}, err
 }
 
 // addToken adds a machine token. The caller holds mu.

@@ -98,6 +98,7 @@ func (d *Directory) checkLocal(c Command, f Following) error {
 	case *RemoveUser:
 		local = isExternal(c.Name)
 	case *DeleteUser, *LeaveRole, *DropRole, *AddPermission, *DefineRole, *DropPermission, *AddAccessKey, *DropAccessKey, *AddToken, *DropToken, *DropExpiredTokens, *MapCertificate:
+	case *NarrowToken, *GrantAccess:
 	default:
 		local = true // signing keys, sessions, external users and revocations
 	}

@@ -1,67 +1,207 @@
 package auth
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
+	"fmt"
+	"reflect"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/confirm"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
 // Forecast says who would gain or lose access by a change.
 type Forecast struct {
+	// Objections stop the change unless they are accepted.
+	Objections []confirm.Objection
+	// Cautions are objections that people are asked about, but that stop no request; see [confirm.CredentialInUse].
+	Cautions        []confirm.Objection
 	Warnings, Notes []phrase.Phrase
 	// Losers are the users whose running clients may be cut off.
 	Losers []string
-	// Needs is as in [opsv1.Consequences].
-	Needs string
 	// Plan identifies what the forecast says; see package confirm.
 	Plan string
 }
 
 // seal sets the plan. The texts have only the first names of a list, so facts must have the others.
 func (f Forecast) seal(facts ...any) Forecast {
-	f.Plan = confirm.PlanOf(f.Warnings, f.Notes, f.Losers, facts)
+	f.Plan = confirm.PlanOf(acceptances(f.Objections), f.Warnings, f.Losers, facts)
 	return f
 }
 
-// Foresee returns the forecast for [RemoveUser], [LeaveRole], [AddRole] or [DropPermission].
-func (a *Accounts) Foresee(ctx context.Context, c Command) (f Forecast, err error) {
+func acceptances(found []confirm.Objection) (list []string) {
+	for _, o := range found {
+		list = append(list, o.Acceptance())
+	}
+	return list
+}
+
+// Check refuses a change whose forecast no longer has the plan ifPlan, or has objections that are not accepted. The log has
+// no conditions for accounts, so a change that is made at the same moment can escape it.
+func (f Forecast) Check(ifPlan string, accepted confirm.Accepted) error {
+	return cmp.Or(confirm.CheckPlan(ifPlan, f.Plan), confirm.Check(f.Objections, accepted))
+}
+
+// Despite returns the cause of a change that is made although nobody could accept its objections, as on Nacos's routes.
+func Despite(cause command.Cause, found []confirm.Objection) command.Cause {
+	if len(found) == 0 {
+		return cause
+	}
+	var names []string
+	for _, o := range found {
+		names = append(names, string(o.Kind)+" "+o.Subject)
+	}
+	return cause.Because(phrase.New("despite-objections", "despite these objections: %{names}s", "未经确认的异议：{names}", ListNames(names)))
+}
+
+// Clients knows the running clients of all members.
+type Clients interface {
+	// Uses returns the uses of tokens and access keys, by their UseKey.
+	Uses(ctx context.Context, keys []string) (Uses, error)
+	// Anonymous returns the clients without a login.
+	Anonymous(ctx context.Context) (opsv1.Anonymous, error)
+}
+
+// Foresee returns the forecast for [RemoveUser], [LeaveRole], [AddRole], [DropRole], [DropPermission], [DropAccessKey] or
+// [DropToken]. fate is for a user who leaves.
+func (a *Accounts) Foresee(ctx context.Context, c Command, fate Fate, clients Clients) (f Forecast, err error) {
+	if err := fate.check(); err != nil {
+		return f, err
+	}
 	if err := a.CatchUp(ctx); err != nil {
 		return f, err
 	}
 	doc := a.document()
 	switch c := c.(type) {
 	case *RemoveUser:
-		name, err := a.known(c.Name)
-		return a.foreseeDeletion(doc, name), err
-	case *LeaveRole:
-		name, err := a.known(c.User)
-		return a.foreseeLeaving(doc, c.Role, name), err
-	case *AddRole:
-		return a.foreseeRole(doc, c.Role), nil
-	case *DropPermission:
-		f.Losers = slices.DeleteFunc(doc.usersOf(c.Role), func(name string) bool { return name == AnonymousUser })
-		if len(f.Losers) > 0 {
-			f.Notes = append(f.Notes, phrase.New("permission-holders", "these users have the role %{role}s: %{names}s",
-				"以下用户拥有角色 {role}：{names}", c.Role, ListNames(f.Losers)))
+		name, err := a.dismissible(Dismissal{User: c.Name})
+		if err != nil {
+			return f, err
 		}
+		return a.foreseeIssued(ctx, a.foreseeDeletion(doc, name), name, fate, clients), nil
+	case *LeaveRole:
+		if c.Role != AdminRole {
+			name, err := UserName(c.User)
+			return a.foreseeLeaving(doc, c.Role, name), err
+		}
+		name, err := a.dismissible(Dismissal{User: c.User, KeepsAccount: true})
+		if err != nil {
+			return f, err
+		}
+		return a.foreseeIssued(ctx, a.foreseeLeaving(doc, c.Role, name), name, fate, clients), nil
+	case *AddRole:
+		return a.foreseeRole(doc, c), nil
+	case *DropRole:
+		return a.foreseeNarrowing(ctx, doc, Permission{Role: c.Role}, clients)
+	case *DropPermission:
+		return a.foreseeNarrowing(ctx, doc, c.Permission, clients)
 	}
-	return f.seal(), nil
+	dropped := slices.DeleteFunc(doc.validIssued(a.now()), func(i issued) bool { return !reflect.DeepEqual(i.drop, c) })
+	f.Cautions, f.Notes = describeUses(ctx, dropped, clients)
+	return f.seal(acceptances(f.Cautions)), nil
 }
 
-// CheckPlan refuses a change whose forecast no longer has the plan ifPlan. The log has no conditions for accounts, so
-// a change that is made at the same moment can escape it.
-func (a *Accounts) CheckPlan(ctx context.Context, c Command, ifPlan string) error {
-	if ifPlan == "" {
-		return nil
+// foreseeNarrowing returns the forecast for the deletion of a permission, or of its role if p has no resource.
+func (a *Accounts) foreseeNarrowing(ctx context.Context, doc *document, p Permission, clients Clients) (f Forecast, err error) {
+	f.Losers = slices.DeleteFunc(doc.usersOf(p.Role), func(name string) bool { return name == AnonymousUser })
+	var lost []Grant
+	if p.Resource == "" {
+		lost = doc.grantsOf(p.Role)
 	}
-	f, err := a.Foresee(ctx, c)
+	if len(lost) > 0 {
+		f.Warnings = append(f.Warnings, phrase.New("role-permissions-go", "these permissions will be deleted with the role: %{names}s",
+			"以下权限将随角色一起删除：{names}", listGrants(lost)))
+	}
+	if len(f.Losers) > 0 {
+		f.Notes = append(f.Notes, phrase.New("permission-holders", "these users have the role %{role}s: %{names}s",
+			"以下用户拥有角色 {role}：{names}", p.Role, ListNames(f.Losers)))
+	}
+	if p.Role == AnonymousRole && !a.isReadOnly(&DropPermission{p}) { // otherwise the deletion has the better refusal
+		list, err := clients.Anonymous(ctx)
+		if err != nil {
+			return f, err
+		}
+		f.Objections = objectToClosing(a.planNarrowing(p, &list))
+	}
+	return f.seal(lost), nil
+}
+
+// describeUses returns the cautions and the notes for the deletion of credentials.
+func describeUses(ctx context.Context, dropped []issued, clients Clients) (cautions []confirm.Objection, notes []phrase.Phrase) {
+	if len(dropped) == 0 {
+		return nil, nil
+	}
+	var keys []string
+	for _, c := range dropped {
+		keys = append(keys, c.useKey)
+	}
+	uses, err := clients.Uses(ctx, keys)
 	if err != nil {
-		return err
+		why := phrase.New("uses-unknown", "it is unknown whether clients will lose their access: %{error}s", "无法确定是否有客户端会失去访问权限：{error}", err.Error())
+		return []confirm.Objection{{Kind: confirm.UnknownClients, Subject: "uncounted", Why: why}}, nil
 	}
-	return confirm.CheckPlan(ifPlan, f.Plan)
+	for _, c := range dropped {
+		use := uses.ByKey[c.useKey]
+		switch {
+		case use.State == opsv1.KeyInUse:
+			cautions = append(cautions, confirm.Objection{Kind: confirm.CredentialInUse, Subject: c.id, Why: phrase.New("credential-in-use",
+				"%{name}s is in use by these clients (%{n}d), which will be refused until they restart with other credentials: %{names}s",
+				"以下 {n} 个客户端正在使用 {name}，删除后它们会被拒绝，直到换用其他凭据并重启：{names}", c.id, use.Total, ListNames(nameClients(use.Clients)))})
+		case use.State != opsv1.KeyUnused:
+			cautions = append(cautions, objectToDoubts(use.Notices)...)
+		case use.Last != 0:
+			notes = append(notes, phrase.New("credential-last-used", "%{name}s was last used at %{moment}s", "{name} 最近一次使用是在 {moment}。",
+				c.id, time.UnixMilli(use.Last).UTC().Format(time.RFC3339)))
+		}
+		for _, n := range use.Notices {
+			if !n.Warning {
+				notes = appendMissing(notes, []phrase.Phrase{phraseOf(n)})
+			}
+		}
+	}
+	return appendMissing(nil, cautions), notes
+}
+
+func nameClients(clients []opsv1.KeyClient) (names []string) {
+	for _, c := range clients {
+		names = append(names, strings.TrimSpace(fmt.Sprintf("%.40s %s", c.Application, c.Address)))
+	}
+	return names
+}
+
+// objectToDoubts returns an objection for each warning that some clients are unknown.
+func objectToDoubts(notices []opsv1.Notice) (found []confirm.Objection) {
+	for _, n := range notices {
+		if !n.Warning {
+			continue
+		}
+		code := cmp.Or(n.Code, &opsv1.Phrase{})
+		subject := "uncounted"
+		switch {
+		case code.Values["member"] != "":
+			subject = "member:" + code.Values["member"]
+		case code.Values["site"] != "":
+			subject = "site:" + code.Values["site"]
+		case code.Code == "key-uses-young":
+			subject = "recent-start"
+		}
+		found = append(found, confirm.Objection{Kind: confirm.UnknownClients, Subject: subject, Why: phraseOf(n)})
+	}
+	return found
+}
+
+func phraseOf(n opsv1.Notice) phrase.Phrase {
+	if n.Code == nil {
+		return phrase.Plain(n.Text)
+	}
+	code, _ := json.Marshal(n.Code) // it has only strings
+	return phrase.Phrase{Text: n.Text, Code: phrase.Code(code)}
 }
 
 func (a *Accounts) foreseeDeletion(doc *document, user string) Forecast {
@@ -76,7 +216,7 @@ func (a *Accounts) foreseeDeletion(doc *document, user string) Forecast {
 			"以下客户端证书将无法再登录：{names}", ListNames(subjects)))
 	}
 	f.Notes = append(f.Notes, phrase.New("sessions-go", "all sessions of %{user}s will end", "{user} 的所有会话都将结束。", user))
-	return f.seal(keys, subjects, a.foreseeIssued(&f, doc, user))
+	return f.seal(keys, subjects)
 }
 
 func (a *Accounts) foreseeLeaving(doc *document, role, user string) (f Forecast) {
@@ -86,7 +226,7 @@ func (a *Accounts) foreseeLeaving(doc *document, role, user string) (f Forecast)
 		f.Warnings = append(f.Warnings, phrase.New("administration-goes",
 			"%{user}s will no longer be an administrator, and keeps only the permissions of other roles",
 			"{user} 将不再是管理员，只保留其他角色的权限。", user))
-		return f.seal(a.foreseeIssued(&f, doc, user))
+		return f.seal()
 	}
 	for _, m := range doc.Roles {
 		switch {
@@ -107,47 +247,59 @@ func (a *Accounts) foreseeLeaving(doc *document, role, user string) (f Forecast)
 	return f.seal(lost)
 }
 
-// foreseeIssued adds the credentials that a leaving user may know to f, and returns them.
-func (a *Accounts) foreseeIssued(f *Forecast, doc *document, user string) []issued {
-	known, unknown := a.issuedBy(doc, user, a.now())
-	for part := range slices.Chunk(known, maxListed) {
-		f.Warnings = append(f.Warnings, phrase.New("created-by", "%{user}s has created these tokens and access keys, and may still know their secrets: %{names}s",
-			"{user} 创建了以下令牌和访问密钥，可能仍知道其内容：{names}", user, listIssued(part)))
-	}
+// foreseeIssued adds the credentials that a leaving user may know to f. The plan is the same for each fate.
+func (a *Accounts) foreseeIssued(ctx context.Context, f Forecast, user string, fate Fate, clients Clients) Forecast {
+	known, unknown := a.issuedBy(a.document(), user, a.now())
 	if len(unknown) > 0 {
 		f.Warnings = append(f.Warnings, unknownStay(user, unknown))
 	}
-	if len(known)+len(unknown) > 0 {
-		f.Needs = opsv1.NeedsCredentials
+	found := objectToIssued(user, known)
+	cautions, _ := describeUses(ctx, known, clients)
+	f = f.seal(f.Plan, acceptances(found), acceptances(cautions))
+	switch fate {
+	case FateKeep:
+	case FateDelete:
+		f.Cautions = cautions
+		for part := range slices.Chunk(known, maxListed) {
+			f.Warnings = append(f.Warnings, phrase.New("created-go", "these tokens and access keys will be deleted, and cannot be created again: %{names}s",
+				"以下令牌和访问密钥将被删除，且无法重新创建：{names}", listIssued(part)))
+		}
+	default:
+		f.Objections = found
 	}
-	return slices.Concat(known, unknown)
+	return f
 }
 
-func (a *Accounts) foreseeRole(doc *document, role string) (f Forecast) {
-	if !a.isDormant(doc, role) {
-		return f.seal(doc.grantsOf(role))
+func (a *Accounts) foreseeRole(doc *document, c *AddRole) (f Forecast) {
+	grants := doc.grantsOf(c.Role)
+	if a.isDormant(doc, c.Role) && !a.isReadOnly(c) {
+		for _, g := range grants {
+			f.Objections = append(f.Objections, confirm.Objection{
+				Kind: confirm.LeftOverPermission, Subject: holding{Grant: g, role: c.Role}.subject(),
+				Why: phrase.New("role-inherits", "the role %{role}s has no users, but has kept the permission %{action}s %{resource}s of its former ones",
+					"角色 {role} 没有用户，但还保留着以前用户的权限 {action} {resource}。", c.Role, g.Action, g.Resource),
+			})
+		}
 	}
-	f.Needs = opsv1.NeedsKeepPermissions
-	for part := range slices.Chunk(doc.grantsOf(role), maxListed) {
-		f.Warnings = append(f.Warnings, phrase.New("role-dormant", "the role %{role}s has no users, but still has these permissions: %{names}s",
-			"角色 {role} 没有用户，但仍有以下权限：{names}", role, listGrants(part)))
-	}
-	return f.seal()
+	return f.seal(grants)
 }
 
 // ForeseeNamespace returns the forecast for the creation or the deletion of a namespace. The member must have caught up.
 func (a *Accounts) ForeseeNamespace(namespace string, isDeletion bool) (f Forecast) {
 	doc := a.document()
+	isLeftOver := setOf(doc.converted().LeftOvers)
 	for _, h := range a.holdingsIn(doc, namespace) {
-		if isDeletion {
-			f.Notes = append(f.Notes, phrase.New("permission-stays", "this permission will stay: %{permission}s", "以下权限会保留：{permission}", h.describe(doc)))
-		} else {
+		text := h.describe(doc)
+		switch {
+		case isDeletion:
+			f.Notes = append(f.Notes, phrase.New("permission-stays", "this permission will stay: %{permission}s", "以下权限会保留：{permission}", text))
+		case isLeftOver[h.LeftOver]:
+			f.Objections = append(f.Objections, confirm.Objection{Kind: confirm.LeftOverPermission, Subject: h.subject(), Why: phrase.New("namespace-inherits",
+				"this permission for a deleted namespace with the same ID would apply again: %{permission}s", "已删除的同 ID 命名空间的权限会重新生效：{permission}", text)})
+		default:
 			f.Warnings = append(f.Warnings, phrase.New("permission-names-namespace", "this permission already names the namespace: %{permission}s",
-				"以下权限已经指向该命名空间：{permission}", h.describe(doc)))
+				"以下权限已经指向该命名空间：{permission}", text))
 		}
 	}
-	if !isDeletion && len(a.leftOversIn(doc, namespace)) > 0 {
-		f.Needs = opsv1.NeedsKeepPermissions
-	}
-	return f.seal()
+	return f.seal(f.Notes)
 }

@@ -1,12 +1,15 @@
 package auth
 
 import (
+	"fmt"
 	"maps"
 	"net/netip"
 	"slices"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/rollcall-registry/rollcall/api/opsv1"
 )
 
 const (
@@ -16,7 +19,48 @@ const (
 	MaxKeyClients = 2000
 )
 
-// KeyUse is what this server has seen of an access key since its start.
+// Uses is what all members know about the uses of tokens and access keys. The other fields are as in [opsv1.AccessKeys].
+type Uses struct {
+	// ByKey has an entry for each key that was asked for.
+	ByKey        map[string]*opsv1.KeyUse
+	KnownSince   int64
+	Unanswered   []opsv1.Unanswered
+	UnknownSites []string
+}
+
+// UseKey is the key under which the uses of a token are recorded. A later token of the same name has another. That of an
+// access key is its ID.
+func (t MachineToken) UseKey() string {
+	return fmt.Sprintf("%s%s@%d", machineIdentity, t.Name, t.Created)
+}
+
+// IsTokenUse reports whether key is a [MachineToken.UseKey].
+func IsTokenUse(key string) bool { return strings.HasPrefix(key, machineIdentity) }
+
+// createdAt returns when the credential with a use key was created, or 0 if that is unknown.
+func (d *Directory) createdAt(key string) (millis int64, exists bool) {
+	d.mu.RLock()
+	defer d.mu.RUnlock()
+	if !IsTokenUse(key) {
+		k, exists := d.accessKeys[key]
+		return k.created, exists
+	}
+	m := d.tokens[key[len(machineIdentity):max(len(machineIdentity), strings.LastIndex(key, "@"))]]
+	if m == nil || m.useKey != key {
+		return 0, false
+	}
+	return m.Created, true
+}
+
+// UseKey returns the use key of the caller's token or access key, or "".
+func (c Caller) UseKey() string {
+	if c.id.method == byToken {
+		return c.id.machine.useKey
+	}
+	return c.AccessKey()
+}
+
+// KeyUse is what this server has seen of a token or an access key since its start.
 type KeyUse struct {
 	Last time.Time
 	// Clients have lately sent HTTP requests with the key.
@@ -57,12 +101,12 @@ func (id Identity) accessKey() string {
 	return id.credential
 }
 
-// NoteKeyUse records that the caller's access key, if it has one, is used now.
+// NoteKeyUse records that the caller's token or access key, if it has one, is used now.
 func (c Caller) NoteKeyUse() { c.NoteKeyRequest(KeyClient{}) }
 
 // NoteKeyRequest is like [Caller.NoteKeyUse] for an HTTP request, whose client has no connection to be found by.
 func (c Caller) NoteKeyRequest(client KeyClient) {
-	key := c.AccessKey()
+	key := c.UseKey()
 	if key == "" {
 		return
 	}
@@ -81,7 +125,7 @@ func (a *Authorizer) recordOf(key string) *keyRecord {
 	records := a.keyUses.byKey
 	if records[key] == nil {
 		maps.DeleteFunc(records, func(id string, _ *keyRecord) bool {
-			_, exists := a.guard.dir.accessKey(id)
+			_, exists := a.guard.dir.createdAt(id)
 			return !exists
 		})
 		records[key] = &keyRecord{clients: map[KeyClient]*time.Time{}}
@@ -105,7 +149,7 @@ func (r *keyRecord) noteClient(client KeyClient, now time.Time) {
 	}
 }
 
-// KeyUses returns the uses of access keys by ID, and the time since which they are recorded.
+// KeyUses returns the uses of tokens and access keys by use key, and the time since which they are recorded.
 func (a *Authorizer) KeyUses() (uses map[string]KeyUse, since time.Time) {
 	now := a.guard.now()
 	a.keyUses.mu.Lock()
@@ -128,8 +172,8 @@ func (a *Authorizer) BeginKeyUses() {
 // KnowsClients reports whether servers that record uses since a time have seen all running clients of a key:
 // the key is younger, or each client has had the time to send a request.
 func (a *Authorizer) KnowsClients(key string, since time.Time) bool {
-	k, _ := a.guard.dir.accessKey(key)
-	return k.created >= since.UnixMilli() || a.guard.now().Sub(since) >= requestInUse
+	created, _ := a.guard.dir.createdAt(key)
+	return created >= since.UnixMilli() || a.guard.now().Sub(since) >= requestInUse
 }
 
 // NoteUserRequest records an HTTP request of an SDK for [Authorizer.UserUses].

@@ -2,10 +2,10 @@ package auth
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
-	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
 // Permissions outlive the namespace that they name, and the users of their role, because running applications may
@@ -44,17 +44,21 @@ func (a *Accounts) holdingsIn(doc *document, namespace string) []holding {
 	return slices.DeleteFunc(doc.holdings(), func(h holding) bool { return h.Namespace != namespace || h.token != nil && h.token.expired(a.now()) })
 }
 
-// describe says who may do what.
-func (h holding) describe(doc *document) string {
+func (h holding) subject() string {
 	holder := h.role
-	users := doc.usersOf(h.role)
-	switch {
-	case h.token != nil:
+	if h.token != nil {
 		holder = machineIdentity + h.token.Name
-	case len(users) > 0:
-		holder += " (" + ListNames(users) + ")"
 	}
 	return holder + " " + h.Action + " " + h.Resource
+}
+
+// describe says who may do what.
+func (h holding) describe(doc *document) string {
+	users := doc.usersOf(h.role)
+	if len(users) > 0 {
+		h.role += " (" + ListNames(users) + ")"
+	}
+	return h.subject()
 }
 
 func (doc *document) usersOf(role string) (users []string) {
@@ -96,41 +100,52 @@ func (a *Accounts) RetireNamespace(ctx context.Context, cause command.Cause, nam
 	return nil
 }
 
-// CheckNewNamespace refuses an ID that permissions for a deleted namespace still name. The member must have caught up.
-// The error is a [*command.Error].
-func (a *Accounts) CheckNewNamespace(namespace string) error {
-	var texts []string
-	doc := a.document()
-	for _, h := range a.leftOversIn(doc, namespace) {
-		texts = append(texts, h.describe(doc))
+// DropLeftOvers deletes the permissions that have outlived a namespace. A token keeps its other permissions, and is deleted if it has none.
+func (a *Accounts) DropLeftOvers(ctx context.Context, cause command.Cause, namespace string) error {
+	for _, h := range a.leftOversIn(a.document(), namespace) {
+		var c Command = &DropPermission{Permission{Role: h.role, Resource: h.Resource, Action: h.Action}}
+		if h.token != nil {
+			c = &NarrowToken{Name: h.token.Name, Namespace: namespace}
+		}
+		if err := a.revoking(ctx, cause, c); err != nil && !errors.Is(err, &Error{Reason: NotFound}) {
+			return err
+		}
 	}
-	if len(texts) == 0 {
-		return nil
+	return nil
+}
+
+// NarrowToken takes the permissions that name a namespace from a machine token. It removes a token that has no others.
+type NarrowToken struct {
+	Name      string `json:"name"`
+	Namespace string `json:"namespace"`
+}
+
+func (c *NarrowToken) apply(d *Directory) error {
+	old := d.tokens[c.Name]
+	if old == nil {
+		return notFound("token", c.Name)
 	}
-	return command.Refusal(command.NamespaceNotEmpty, "namespaceId", namespace, phrase.New("namespace-inherits",
-		"the namespace %{namespace}s was not created, because permissions for a deleted one with this ID would apply to it: %{names}s. "+
-			"Delete them, or run `rollcall namespaces add` with --keep-permissions",
-		"没有创建命名空间 {namespace}，因为已删除的同 ID 命名空间的权限会对它生效：{names}。请先删除这些权限，或确认保留。", namespace, ListNames(texts)))
+	t := old.MachineToken
+	t.Grants = slices.DeleteFunc(slices.Clone(t.Grants), func(g Grant) bool {
+		p, _ := parsePattern(g.Resource) // it was checked when the token was added
+		return p.namespace == c.Namespace
+	})
+	switch len(t.Grants) {
+	case len(old.Grants):
+		return notFound("namespace", c.Namespace)
+	case 0:
+		return (&DropToken{Name: c.Name}).apply(d)
+	}
+	m, err := newMachine(t)
+	if err == nil {
+		d.addToken(m)
+	}
+	return err
 }
 
 // isDormant reports whether a role has permissions that nobody holds. The roles of company accounts wait for their users.
 func (a *Accounts) isDormant(doc *document, role string) bool {
 	return len(doc.usersOf(role)) == 0 && len(doc.grantsOf(role)) > 0 && !slices.Contains(a.mapped, role)
-}
-
-// CheckNewHolder refuses to give a role that has lost its users and kept its permissions.
-func (a *Accounts) CheckNewHolder(ctx context.Context, role string) error {
-	if err := a.CatchUp(ctx); err != nil {
-		return err
-	}
-	doc := a.document()
-	if !a.isDormant(doc, role) || a.isReadOnly(&AddRole{Role: role}) {
-		return nil
-	}
-	return Refuse(Exists, phrase.New("role-inherits",
-		"the role %{role}s was not given, because it still has the permissions of its former users: %{names}s. "+
-			"Delete them, or run `rollcall roles add` with --keep-permissions",
-		"没有授予角色 {role}，因为它还保留着以前用户的权限：{names}。请先删除这些权限，或确认保留。", role, listGrants(doc.grantsOf(role))))
 }
 
 // WasRevoked reports whether a command would bring back a user, role or permission that has been deleted here. isKnown is

@@ -35,6 +35,11 @@ func (m StateMachine) Apply(data []byte, _ uint64, _ int64) command.Result {
 		return command.Result{Err: err}
 	}
 	m.Changed(change)
+	if c, ok := change.Command.(*GrantAccess); ok {
+		for _, step := range c.steps {
+			m.Changed(Change{At: change.At, Cause: change.Cause, Command: step})
+		}
+	}
 	if c, ok := change.Command.(*AddPermission); ok && c.Role == AnonymousRole {
 		return command.Result{Value: !m.Directory.rightsOf(AnonymousUser).hasWildcardFor(Grant{Resource: c.Resource, Action: c.Action})}
 	}

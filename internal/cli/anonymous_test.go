@@ -31,8 +31,8 @@ func TestAnonymousCommand(t *testing.T) {
 	}
 	s.want("anonymous close prdo --force", exitFailed, `"prdo" does not exist`)
 	s.want("anonymous close Production --dry-run", exitOK, "prod shop at 127.0.0.1")
-	s.want("anonymous close prod", exitFailed, "prod shop at 127.0.0.1", "nothing was closed", "add --force")
-	s.want("anonymous close public", exitFailed, "less than two minutes ago", "add --force")
+	s.want("anonymous close prod", exitFailed, "prod: shop 127.0.0.1", "nothing was changed", "--accept 'anonymous-clients prod/shop'")
+	s.want("anonymous close public", exitFailed, "less than two minutes ago", "--accept 'unknown-clients recent-start'")
 	s.want("anonymous close prod --force", exitOK, "closed the namespace prod", "created later are closed",
 		"rollcall permissions add ROLE_ANONYMOUS rw 'prod:*:naming/*'")
 	s.want("anonymous close prod", exitOK, "clients must log in for the namespace prod already")

@@ -16,7 +16,7 @@ func TestAccessIsDecidedOnATerminal(t *testing.T) {
 	s.want("namespaces delete stage", exitOK)
 	for _, tt := range []struct{ command, shown, consent string }{
 		{"namespaces add stage", "team (bob) r stage:*:*", "y"},
-		{"users delete bob", "token:bobs", "keep"},
+		{"users delete bob", "token:bobs", "y"},
 		{"roles add team nacos", "r stage:*:*", "yes"},
 	} {
 		for _, typed := range []string{"", tt.consent} {

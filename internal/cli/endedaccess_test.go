@@ -151,9 +151,6 @@ func TestTokensOfALeavingAdministrator(t *testing.T) {
 	for _, command := range []string{"users delete bob", "roles delete ROLE_ADMIN bob"} {
 		s.want(command, exitFailed, "token:bobs", "--credentials=delete")
 	}
-	for _, request := range []string{"/v1/auth/users?username=bob", "/v3/auth/user?username=bob", "/v1/auth/roles?role=ROLE_ADMIN&username=bob"} {
-		s.wantHTTP(s.session(), "DELETE /nacos"+request, 400, "token:bobs")
-	}
 	s.want("users logout bob", exitOK, "which stay valid: token:bobs")
 	s.want("users delete bob --credentials=drop", exitFailed, `"keep" or "delete"`)
 	s.wantHTTP(token, lookUp, 200, "")
@@ -173,18 +170,9 @@ func TestNamespaceWithTheIDOfADeletedOne(t *testing.T) {
 	s.wantHTTP(session, "DELETE /nacos/v1/console/namespaces?namespaceId=stage", 200, "true")
 	s.wantHTTP(token, "GET /nacos/v1/ns/instance/list?serviceName=orders&namespaceId=stage", 200, "")
 
-	s.want("namespaces add stage", exitFailed, "team (ann) r stage:*:*", "token:old r stage:*:*", "--keep-permissions")
-	for path, status := range map[string]int{
-		"/rollcall/v1/namespaces?id=":                                         409,
-		"/nacos/v1/console/namespaces?namespaceName=n&customNamespaceId=":     400,
-		"/nacos/v2/console/namespace?namespaceName=n&namespaceId=":            400,
-		"/nacos/v3/admin/core/namespace?namespaceName=n&namespaceId=":         400,
-		"/nacos/v3/console/core/namespace?namespaceName=n&customNamespaceId=": 400,
-	} {
-		s.wantHTTP(session, "POST "+path+"stage", status, "token:old")
-		s.wantHTTP(session, "POST "+path+"other", 200, "")
-		s.want("namespaces delete other", exitOK)
-	}
+	s.want("namespaces add stage", exitFailed, "team (ann) r stage:*:*", "token:old r stage:*:*", "--accept")
+	s.wantHTTP(session, "POST /rollcall/v1/namespaces?id=stage", 409, "token:old")
+	s.wantHTTP(session, "GET /rollcall/v1/consequences/namespace?of=create&namespace=stage", 200, `"needs":"keepPermissions"`)
 	s.wantHTTP(session, "POST /rollcall/v1/namespaces?id=stage&keepPermissions=true&ifPlan=outdated", 409, "plan-changed")
 	s.want("namespaces add stage --keep-permissions", exitOK, "created")
 }
@@ -198,7 +186,7 @@ func TestRoleWithoutUsers(t *testing.T) {
 	s.want("users delete ann", exitOK)
 	s.want("users delete ben", exitOK)
 	s.addUser("ann")
-	s.want("roles add team ann", exitFailed, "rw prod:*:*", "--keep-permissions")
+	s.want("roles add team ann", exitFailed, "rw prod:*:*", "--accept")
 	s.wantHTTP(s.session(), "POST /rollcall/v1/roles?role=team&user=ann", 409, "rw prod:*:*")
 	s.want("roles add team ann --keep-permissions", exitOK)
 	// This is how the tools of Nacos move a role.
@@ -293,8 +281,9 @@ func TestAnonymousClientsAreShownAndProtected(t *testing.T) {
 	}
 	s.want("anonymous", exitOK, "shop6 at 127.0.0.1")
 	s.want("anonymous close pay --dry-run", exitOK, "shop6 at 127.0.0.1")
-	s.want("permissions delete ROLE_ANONYMOUS rw *:*:naming/*", exitFailed, "shop0 127.0.0.1 (pay)")
-	s.wantHTTP(s.session(), "DELETE /nacos/v1/auth/roles?role=ROLE_ANONYMOUS", 400, "shop0")
+	s.want("permissions delete ROLE_ANONYMOUS rw *:*:naming/*", exitFailed, "pay: shop0 127.0.0.1")
+	s.wantHTTP(s.session(), "DELETE /nacos/v1/auth/permissions?role=ROLE_ANONYMOUS&action=r&resource=*:*:config/*", 200, "ok")
+	s.want("history --kind audit", exitOK, "anonymous-clients pay/shop0")
 	s.want("permissions delete ROLE_ANONYMOUS rw *:*:naming/* --force", exitOK)
 
 	s.want("anonymous close pay --force", exitOK)

@@ -70,8 +70,8 @@ func TestKeysDeleteAsksOnATerminal(t *testing.T) {
 			var stderr bytes.Buffer
 			args := append([]string{"keys", "delete", key.ID}, tt.flags...)
 			code := Run(t.Context(), Process{Args: args, Environ: admin.environ(), Stdin: terminal, Stdout: terminal, Stderr: &stderr})
-			asked := strings.Contains(stderr.String(), "Delete it?")
-			warned := strings.Contains(stderr.String(), "warning:")
+			asked := strings.Contains(stderr.String(), "Go on?")
+			warned := strings.Contains(stderr.String(), "is in use by")
 			deleted := admin.useOf(key).State == ""
 			if asked != tt.asks || warned != tt.inUse || deleted != tt.deletes || (code == 0) != deleted {
 				t.Errorf("code %d, deleted: %v, %s", code, deleted, &stderr)

@@ -131,7 +131,7 @@ func TestKeysShowTheirUseOnAllMembers(t *testing.T) {
 		!strings.Contains(out.stderr, "uses are known since") {
 		t.Errorf("keys: %+v", out)
 	}
-	if out := admin.keys("delete", first.ID); !strings.Contains(out.stderr, "warning: the key is in use by shop at 127.0.0.1") || admin.useOf(first).State != "" {
+	if out := admin.keys("delete", first.ID); !strings.Contains(out.stderr, "warning: "+first.ID+" is in use") || admin.useOf(first).State != "" {
 		t.Errorf("a script deletes a key in use: %+v", out)
 	}
 
@@ -149,7 +149,7 @@ func TestKeysShowTheirUseOnAllMembers(t *testing.T) {
 	if out := admin.keys(); !strings.Contains(out.stdout, "unknown") || strings.Contains(out.stdout, "none") || !strings.Contains(out.stderr, members[2].Addr()) {
 		t.Errorf("keys with a member down: %+v", out)
 	}
-	if out := run(t, Process{Environ: admin.environ()}, "keys", "delete", idle.ID); !strings.Contains(out.stderr, "warning: it is unknown") {
+	if out := run(t, Process{Environ: admin.environ()}, "keys", "delete", idle.ID); !strings.Contains(out.stderr, "warning: the clients of member") {
 		t.Errorf("delete a key with a member down: %+v", out)
 	}
 }

@@ -24,6 +24,7 @@ func objectionCases() []objectionCase {
 		configObjections(), undoObjections(),
 
 		// accounts and namespaces
+		accessObjections(),
 
 		// instances, sites, settings and whole servers
 		drainObjections(), siteObjections(), settingObjections(), restoreObjections(), mcpObjections(),

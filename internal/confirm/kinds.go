@@ -32,7 +32,25 @@ const (
 )
 
 // Objections to changes of accounts and namespaces.
-const ()
+const (
+	// CreatedCredential: a token or an access key stays valid, although the administrator who has seen its secret leaves.
+	// The subject is token:NAME, or the ID of the key.
+	CreatedCredential Kind = "created-credential"
+	// CredentialInUse: running clients use a token or an access key that would be deleted. Only previews have this
+	// objection. It stops no script, because after a leak the thief is such a client. The subject is as above.
+	CredentialInUse Kind = "credential-in-use"
+	// AnonymousClients: running clients without a login would lose a permission. The subject is NAMESPACE/APPLICATION.
+	AnonymousClients Kind = "anonymous-clients"
+	// UnknownClients: a member or a site may have clients that would lose their access, and cannot name them. The subject
+	// is member:ADDRESS, site:NAME, recent-start or uncounted.
+	UnknownClients Kind = "unknown-clients"
+	// LeftOverPermission: a permission for a deleted namespace, or of a role's former users, would apply again. The subject
+	// is ROLE ACTION RESOURCE, with token:NAME in place of a role.
+	LeftOverPermission Kind = "left-over-permission"
+	// OldContents: the readers of a new namespace would find the contents of deleted configurations in its history. The
+	// subject is NAMESPACE@ID, with the ID of the last deletion.
+	OldContents Kind = "old-contents"
+)
 
 // Objections to changes of instances, sites, settings and whole servers.
 const (
@@ -76,6 +94,7 @@ func Kinds() []Kind {
 		Hotfix, Syntax, Existing, Overtaken, EmptyValue, BelowList, TruncatedDump, DumpInFolder, EmptiedNamespace, ListenedConfig, UnknownListeners,
 
 		// accounts and namespaces
+		CreatedCredential, CredentialInUse, AnonymousClients, UnknownClients, LeftOverPermission, OldContents,
 
 		// instances, sites, settings and whole servers
 		LastInstance, StaleProxy, VacantAddress, StoppingProcess, MissingChanges, SiteData, Setting, BackupConflict, ReplacedData, MCPDeletion,

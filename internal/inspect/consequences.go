@@ -17,14 +17,14 @@ import (
 // maxAskedUsers limits the users whose clients one question asks for.
 const maxAskedUsers = 1000
 
-// Consequences converts a forecast, and adds the running clients of the users who would lose access.
+// Consequences converts a forecast, and adds the running clients of the users who would lose access. It leaves out the objections.
 func (in *Inspector) Consequences(ctx context.Context, f auth.Forecast) opsv1.Consequences {
-	out := opsv1.Consequences{Notices: []opsv1.Notice{}, Needs: f.Needs, Plan: f.Plan}
+	out := opsv1.Consequences{Notices: []opsv1.Notice{}, Plan: f.Plan}
 	for _, text := range f.Warnings {
 		out.Notices = append(out.Notices, wireWarning(text))
 	}
 	if len(f.Losers) > 0 {
-		out.Notices = append(out.Notices, in.describeClientsOf(ctx, f.Losers[:min(len(f.Losers), maxAskedUsers)])...)
+		out.Notices = append(out.Notices, in.describeClientsOf(ctx, f.Losers[:min(len(f.Losers), maxAskedUsers)], len(f.Cautions)+len(f.Objections) == 0)...)
 	}
 	for _, text := range f.Notes {
 		out.Notices = append(out.Notices, wireNote(text))
@@ -46,7 +46,8 @@ func (in *Inspector) ownUserUses(users []string) userUses {
 	return userUses{ByUser: in.describeUses(uses, in.cfg.UserConnections(users)), IsYoung: isYoung}
 }
 
-func (in *Inspector) describeClientsOf(ctx context.Context, users []string) (notices []opsv1.Notice) {
+// describeClientsOf names the running clients of users. isAll is false if others may be affected too.
+func (in *Inspector) describeClientsOf(ctx context.Context, users []string, isAll bool) (notices []opsv1.Notice) {
 	answers, missing := askOthers[userUses](ctx, in, &question{ClientsOf: users})
 	var names []string
 	isYoung := false
@@ -68,7 +69,7 @@ func (in *Inspector) describeClientsOf(ctx context.Context, users []string) (not
 	case len(names) > 0:
 		notices = append(notices, wireWarning(phrase.New("clients-lose-access", "these running clients may lose their access (%{n}d): %{names}s",
 			"以下 {n} 个运行中的客户端可能失去访问权限：{names}", countDistinct(names), auth.ListNames(names))))
-	case len(doubts) == 0:
+	case len(doubts) == 0 && isAll:
 		notices = append(notices, wireNote(phrase.New("no-client-loses-access", "no running client is affected", "没有运行中的客户端受到影响。")))
 	}
 	return append(notices, doubts...)

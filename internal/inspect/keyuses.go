@@ -27,33 +27,42 @@ const (
 type keyUses struct {
 	Since int64                   `json:"since"`
 	ByKey map[string]opsv1.KeyUse `json:"byKey"`
+	// HasTokens is false in the answers of v1.4, which does not record the uses of tokens.
+	HasTokens bool `json:"tokens,omitempty"`
 }
 
-// AddKeyUses adds to a list of access keys what all members know about their uses.
-func (in *Inspector) AddKeyUses(ctx context.Context, list *opsv1.AccessKeys) error {
+// Uses returns what all members know about the uses of tokens and access keys; see [auth.Clients].
+func (in *Inspector) Uses(ctx context.Context, keys []string) (auth.Uses, error) {
+	uses := auth.Uses{ByKey: map[string]*opsv1.KeyUse{}}
 	own, err := in.ownKeyUses()
 	if err != nil {
-		return err
+		return uses, err
 	}
 	var sites sync.WaitGroup // a member that hangs delays both questions
-	sites.Go(func() { list.UnknownSites = in.cfg.AccountFollowers(ctx) })
+	sites.Go(func() { uses.UnknownSites = in.cfg.AccountFollowers(ctx) })
 	answers, missing := askOthers[keyUses](ctx, in, &question{KeyUses: true})
 	sites.Wait()
 	answers = append(answers, memberAnswer[keyUses]{answer: own})
-	list.Unanswered = missing
+	uses.Unanswered = missing
 	var members []map[string]opsv1.KeyUse
+	hasTokens := true
 	for _, member := range answers {
-		list.UsesKnownSince = max(list.UsesKnownSince, member.answer.Since)
+		uses.KnownSince = max(uses.KnownSince, member.answer.Since)
+		hasTokens = hasTokens && member.answer.HasTokens
 		members = append(members, member.answer.ByKey)
 	}
-	for i := range list.AccessKeys {
-		key := &list.AccessKeys[i]
-		key.Use = sumUses(key.ID, members)
-		doubts := in.doubtsAboutUse(key.ID, list)
-		key.Use.Notices = slices.Concat(key.Use.Notices, doubts, []opsv1.Notice{usesKnownSince(list.UsesKnownSince)})
-		key.Use.State = stateOfUse(key.Use, len(doubts) == 0)
+	for _, key := range keys {
+		use := sumUses(key, members)
+		doubts := in.doubtsAboutUse(key, &uses)
+		if auth.IsTokenUse(key) && !hasTokens {
+			doubts = append(doubts, wireWarning(phrase.New("token-uses-unrecorded", "a member runs v1.4, which does not record the uses of tokens",
+				"有节点运行的是 v1.4，它不记录令牌的使用情况。")))
+		}
+		use.Notices = slices.Concat(use.Notices, doubts, []opsv1.Notice{usesKnownSince(uses.KnownSince)})
+		use.State = stateOfUse(use, len(doubts) == 0)
+		uses.ByKey[key] = use
 	}
-	return nil
+	return uses, nil
 }
 
 // stateOfUse returns [opsv1.KeyUse.State]. isComplete is false if there may be further clients.
@@ -88,11 +97,16 @@ func doubtsAboutMembers(isYoung bool, missing []opsv1.Unanswered) (doubts []opsv
 }
 
 // doubtsAboutUse returns why a key may have running clients that no member has named.
-func (in *Inspector) doubtsAboutUse(key string, list *opsv1.AccessKeys) []opsv1.Notice {
-	doubts := doubtsAboutMembers(!in.cfg.Authorizer.KnowsClients(key, time.UnixMilli(list.UsesKnownSince)), list.Unanswered)
-	for _, site := range list.UnknownSites {
-		doubts = append(doubts, wireWarning(phrase.New("key-uses-at-site", "the clients at the follower site %{site}s are unknown here; run `rollcall keys` there",
-			"这里看不到跟随站点 {site} 的客户端，请在该站点运行 `rollcall keys`。", site)))
+func (in *Inspector) doubtsAboutUse(key string, uses *auth.Uses) []opsv1.Notice {
+	doubts := doubtsAboutMembers(!in.cfg.Authorizer.KnowsClients(key, time.UnixMilli(uses.KnownSince)), uses.Unanswered)
+	list := "keys"
+	if auth.IsTokenUse(key) {
+		list = "tokens"
+	}
+	for _, site := range uses.UnknownSites {
+		doubts = append(doubts, wireWarning(phrase.New("key-uses-at-site",
+			"the clients at the follower site %{site}s are unknown here; run `rollcall %{command}s` there",
+			"这里看不到跟随站点 {site} 的客户端，请在该站点运行 `rollcall {command}`。", site, list)))
 	}
 	return doubts
 }
@@ -141,7 +155,7 @@ func (in *Inspector) ownKeyUses() (keyUses, error) {
 	}
 	connections := in.cfg.KeyConnections()
 	uses, since := in.cfg.Authorizer.KeyUses()
-	return keyUses{Since: since.UnixMilli(), ByKey: in.describeUses(uses, connections)}, nil
+	return keyUses{Since: since.UnixMilli(), ByKey: in.describeUses(uses, connections), HasTokens: true}, nil
 }
 
 // describeUses names the HTTP and gRPC clients of each key or namespace.

@@ -14,8 +14,8 @@ type Hooks interface {
 	CheckGrowth() error
 	// CheckNamespace returns an error if a namespace must not be renamed or deleted.
 	CheckNamespace(id string) error
-	// CheckNewNamespace returns an error if a new namespace would inherit the permissions of a deleted one.
-	CheckNewNamespace(id string) error
+	// NamespaceCreated is called after [Core.CreateNamespace], so that the audit trail notes what the namespace has inherited.
+	NamespaceCreated(cause command.Cause, id string)
 	// RetireNamespace is called before a namespace is deleted. An error prevents that.
 	RetireNamespace(ctx context.Context, cause command.Cause, id string) error
 	// LookedUp gets each look-up of an application. Its texts may be request memory, and the view is nil
@@ -32,8 +32,8 @@ func (NoHooks) CheckGrowth() error { return nil }
 // CheckNamespace implements [Hooks].
 func (NoHooks) CheckNamespace(string) error { return nil }
 
-// CheckNewNamespace implements [Hooks].
-func (NoHooks) CheckNewNamespace(string) error { return nil }
+// NamespaceCreated implements [Hooks].
+func (NoHooks) NamespaceCreated(command.Cause, string) {}
 
 // RetireNamespace implements [Hooks].
 func (NoHooks) RetireNamespace(context.Context, command.Cause, string) error { return nil }

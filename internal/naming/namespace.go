@@ -87,8 +87,8 @@ func checkLabel(text string, limit int) *LabelFault {
 	return nil
 }
 
-// CreateNamespace adds a namespace to the list. It refuses with an [*InvalidNamespace], with
-// NamespaceExists, or as [Hooks.CheckNewNamespace] says.
+// CreateNamespace adds a namespace to the list. It refuses with an [*InvalidNamespace], or with
+// NamespaceExists. It is for callers who cannot accept objections; see [Hooks.NamespaceCreated].
 func (c *Core) CreateNamespace(ctx context.Context, cause command.Cause, n registry.Namespace) error {
 	if err := CheckNewNamespace(n); err != nil {
 		return err
@@ -96,14 +96,15 @@ func (c *Core) CreateNamespace(ctx context.Context, cause command.Cause, n regis
 	if err := c.syncBefore(ctx, comparing); err != nil {
 		return err
 	}
-	_, isListed := c.store.NamespaceByID(n.ID)
-	if !isListed && n.ID != registry.DefaultNamespace {
-		if err := c.hooks.CheckNewNamespace(n.ID); err != nil {
-			return err
-		}
+	if err := c.ImportNamespace(ctx, cause, n); err != nil {
+		return err
 	}
-	return c.ImportNamespace(ctx, cause, n)
+	c.hooks.NamespaceCreated(cause, n.ID)
+	return nil
 }
+
+// CheckNamespaceWritable returns an error if this site may not change a namespace.
+func (c *Core) CheckNamespaceWritable(id string) error { return c.hooks.CheckNamespace(id) }
 
 // ImportNamespace is [Core.CreateNamespace] for a namespace that exists elsewhere. It accepts any ID,
 // name and description, because data and clients already use them, and the permissions that name the ID.

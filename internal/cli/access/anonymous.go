@@ -2,7 +2,6 @@ package access
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -15,6 +14,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
+	"github.com/rollcall-registry/rollcall/internal/confirm"
 )
 
 // AnonymousCommand returns `rollcall anonymous`.
@@ -82,7 +82,7 @@ func closeCommand(p *program.Process) *cobra.Command {
 permissions in all namespaces (*), it gets them for each other namespace that has been created. So
 namespaces that are created later are closed, and so are those that clients merely use.
 
-The server refuses while clients would lose a permission, or may be unknown. Providers that use gRPC would
+The server objects while clients would lose a permission, or may be unknown. Providers that use gRPC would
 stay registered until their next reconnection, and then vanish.
 
 To open a namespace again, run the commands that this one prints.`,
@@ -92,7 +92,7 @@ To open a namespace again, run the commands that this one prints.`,
 		Args: program.Args(0, 1),
 	}
 	all := cmd.Flags().Bool("all", false, "Close all namespaces, by deleting the role.")
-	force := cmd.Flags().Bool("force", false, "Close even if clients would lose a permission, or may be unknown.")
+	consent := remote.NewConsent(p, cmd, "anonymous close")
 	dryRun := cmd.Flags().Bool("dry-run", false, "Name the clients that would lose a permission, and change nothing.")
 	return remote.Guard(remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) (err error) {
 		if *all == (len(args) == 1) || len(args) == 1 && args[0] == "" {
@@ -106,28 +106,20 @@ To open a namespace again, run the commands that this one prints.`,
 			what = "the namespace " + table.Printable(namespace)
 		}
 		var result opsv1.AnonymousClosing
-		submit := func(isDryRun bool) error {
-			form := remote.Query("namespace", namespace, "all", strconv.FormatBool(*all), "force", strconv.FormatBool(*force), "dryRun", strconv.FormatBool(isDryRun))
+		form := remote.Query("namespace", namespace, "all", strconv.FormatBool(*all), "dryRun", strconv.FormatBool(*dryRun))
+		err = consent.Change(func(accepted confirm.Accepted) error {
+			form["accept"] = accepted
 			return c.Submit(ctx, http.MethodPost, "/anonymous/close", form, &result)
-		}
-		err = submit(*dryRun)
-		if refused, ok := errors.AsType[*remote.StatusError](err); ok && refused.Status == http.StatusConflict && !*force && submit(true) == nil && isRisky(&result) {
-			_ = showClosing(c, &result, what) // the refusal matters more
-			return fmt.Errorf("nothing was closed, because clients would lose a permission or may be unknown. To close %s anyway, add --force", what)
-		}
+		})
 		if err != nil {
 			return err
 		}
 		if result.Done {
 			defer noteSites(ctx, c)
 		}
+		defer consent.Preview(remote.Objections(result.Objections))
 		return showClosing(c, &result, what)
 	}))
-}
-
-// isRisky reports whether the server refuses a closing without force.
-func isRisky(result *opsv1.AnonymousClosing) bool {
-	return len(result.Removed) > 0 && (len(result.Breaks) > 0 || !result.Complete)
 }
 
 func showClosing(c *remote.Client, result *opsv1.AnonymousClosing, what string) error {

@@ -64,24 +64,22 @@ func deleteKeyCommand(p *program.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "delete ID",
 		Short: "Delete an access key",
-		Long: `Delete an access key. If clients use the key, or its use is unknown, the command prints a warning.
-On a terminal, it then asks before it deletes the key. The command also says since when and where the
-use is known, and which credentials of the user stay valid.
+		Long: `Delete an access key. If clients use the key, or its use is unknown, the command asks first on a
+terminal. In a script it only warns, because after a leak the thief is such a client. The command also
+says which credentials of the user stay valid.
 
 Instances that were registered with the key can still get calls. After a leak, take the thief's
 instances out of traffic with "rollcall drain --keep IP".`,
 		Example: `  rollcall keys delete ID`,
 		Args:    program.Args(1, 1),
 	}
-	confirmed := cmd.Flags().Bool("yes", false, "Do not ask before deleting a key that is in use.")
+	consent := remote.NewConsent(p, cmd, "keys delete")
 	return remote.Guard(remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
 		id := args[0]
-		if warnOfUse(ctx, c, id) && !*confirmed {
-			if err := confirmDeletion(p); err != nil {
-				return err
-			}
-		}
-		return submitRevocation(ctx, c, http.MethodDelete, "/access-keys/"+url.PathEscape(id), nil, "deleted access key "+id)
+		return change{
+			method: http.MethodDelete, path: "/access-keys/" + url.PathEscape(id), form: url.Values{},
+			preview: remote.Query("of", "delete-key", "id", id), done: "deleted access key " + id,
+		}.revoke(ctx, p, c, consent)
 	}))
 }
 
@@ -93,7 +91,11 @@ func listKeys(ctx context.Context, c *remote.Client) error {
 	if c.JSON {
 		c.NoteUnanswered(list.Unanswered)
 	} else {
-		noteKnowledge(c, list.AccessKeys...)
+		var uses []*opsv1.KeyUse
+		for _, k := range list.AccessKeys {
+			uses = append(uses, k.Use)
+		}
+		noteKnowledge(c, uses)
 	}
 	return c.Show(list, func(w io.Writer) {
 		table.Row(w, "ACCESS KEY", "USER", "REGION", "LAST USE", "CLIENTS")

@@ -17,12 +17,9 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 )
 
-const adminRole = "ROLE_ADMIN"
-
 // RolesCommand returns `rollcall roles`.
 func RolesCommand(p *program.Process) *cobra.Command {
-	var keepsPermissions bool
-	var credentials *string
+	var consent *remote.Consent
 	add := remote.Command(p, &cobra.Command{
 		Use:     "add ROLE USER",
 		Short:   "Give a user a role",
@@ -30,29 +27,9 @@ func RolesCommand(p *program.Process) *cobra.Command {
 		Args:    program.Args(2, 2),
 	}, func(ctx context.Context, c *remote.Client, args []string) error {
 		form := url.Values{"role": {args[0]}, "user": {args[1]}}
-		if err := decideRole(ctx, p, c, keepsPermissions, form); err != nil {
-			return err
-		}
-		return submitChange(ctx, c, http.MethodPost, "/roles", form, "gave "+args[1]+" the role "+args[0])
+		return change{method: http.MethodPost, path: "/roles", form: form, done: "gave " + args[1] + " the role " + args[0]}.submit(ctx, p, c, consent)
 	})
-	add.Flags().BoolVar(&keepsPermissions, "keep-permissions", false, "Give the role although it has no users, and has kept their permissions.")
-	remove := remote.Command(p, &cobra.Command{
-		Use:     "delete ROLE USER",
-		Short:   "Remove a role from a user",
-		Long:    `Remove a role from a user. The role keeps its permissions, even if no user has it.`,
-		Example: `  rollcall roles delete dev bob`,
-		Args:    program.Args(2, 2),
-	}, func(ctx context.Context, c *remote.Client, args []string) error {
-		form := url.Values{"role": {args[0]}, "user": {args[1]}}
-		if args[0] == adminRole {
-			if err := decideCredentials(ctx, p, c, *credentials, remote.Query("of", "delete-role", "role", args[0], "user", args[1]), form); err != nil {
-				return err
-			}
-		}
-		return submitRevocation(ctx, c, http.MethodDelete, "/roles", form, "took the role "+args[0]+" from "+args[1])
-	})
-	credentials = credentialsFlag(remove)
-	remote.Guard(remove)
+	consent = remote.NewConsent(p, add, "roles add")
 	return listing(p, &cobra.Command{
 		Use:   "roles",
 		Short: "List, add and delete the roles of users",
@@ -60,18 +37,42 @@ func RolesCommand(p *program.Process) *cobra.Command {
 permissions" lists the permissions of the other roles.`,
 		Example: `  rollcall roles
   rollcall roles add dev bob`,
-	}, "List the roles of all users", listUsers, add, remove)
+	}, "List the roles of all users", listUsers, add, deleteRoleCommand(p))
+}
+
+func deleteRoleCommand(p *program.Process) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "delete ROLE USER",
+		Short: "Remove a role from a user, or delete it",
+		Long: `Remove a role from a user. The role keeps its permissions, even if no user has it. With --all in place
+of USER, delete the role with its permissions.`,
+		Example: `  rollcall roles delete dev bob
+  rollcall roles delete dev --all`,
+		Args: program.Args(1, 2),
+	}
+	all := cmd.Flags().Bool("all", false, "Take the role from all users, and delete its permissions.")
+	credentials := credentialsFlag(cmd)
+	consent := remote.NewConsent(p, cmd, "roles delete")
+	return remote.Guard(remote.Command(p, cmd, func(ctx context.Context, c *remote.Client, args []string) error {
+		if *all == (len(args) == 2) {
+			return program.Usagef("name one user, or give --all")
+		}
+		ch := change{method: http.MethodDelete, path: "/roles", form: url.Values{"role": {args[0]}}, done: "deleted the role " + args[0]}
+		if !*all {
+			ch.form.Set("user", args[1])
+			ch.done = "took the role " + args[0] + " from " + args[1]
+			ch = ch.withFate(*credentials, "of", "delete-role", "role", args[0], "user", args[1])
+		}
+		return ch.revoke(ctx, p, c, consent)
+	}))
 }
 
 // PermissionsCommand returns `rollcall permissions`.
 func PermissionsCommand(p *program.Process) *cobra.Command {
-	var force bool
-	change := func(ctx context.Context, c *remote.Client, method, done string, args []string) error {
+	var consent *remote.Consent
+	changeOf := func(method, done string, args []string) change {
 		form := url.Values{"role": {args[0]}, "action": {args[1]}, "resource": {args[2]}}
-		if force {
-			form.Set("force", "true")
-		}
-		return submitChange(ctx, c, method, "/permissions", form, fmt.Sprintf("%s %s %s on %s", done, args[0], args[1], args[2]))
+		return change{method: method, path: "/permissions", form: form, done: fmt.Sprintf("%s %s %s on %s", done, args[0], args[1], args[2])}
 	}
 	add := remote.Command(p, &cobra.Command{
 		Use:   "add ROLE r|w|rw RESOURCE",
@@ -83,7 +84,8 @@ configurations. NAMESPACE is the ID, not the display name.`,
   rollcall permissions add billing r public:DEFAULT_GROUP:naming/orders`,
 		Args: program.Args(3, 3),
 	}, func(ctx context.Context, c *remote.Client, args []string) error {
-		if err := change(ctx, c, http.MethodPost, "allowed", args); err != nil {
+		ch := changeOf(http.MethodPost, "allowed", args)
+		if err := submitChange(ctx, c, ch.method, ch.path, ch.form, ch.done); err != nil {
 			return err
 		}
 		if strings.ContainsAny(args[2], "(|[") {
@@ -98,13 +100,9 @@ configurations. NAMESPACE is the ID, not the display name.`,
 		Example: `  rollcall permissions delete dev rw 'dev:*:*'`,
 		Args:    program.Args(3, 3),
 	}, func(ctx context.Context, c *remote.Client, args []string) error {
-		if err := change(ctx, c, http.MethodDelete, "no longer allowed:", args); err != nil {
-			return err
-		}
-		noteSites(ctx, c)
-		return nil
+		return changeOf(http.MethodDelete, "no longer allowed:", args).revoke(ctx, p, c, consent)
 	})
-	remove.Flags().BoolVar(&force, "force", false, "Remove a permission of ROLE_ANONYMOUS even if clients would lose it, or may be unknown.")
+	consent = remote.NewConsent(p, remove, "permissions delete")
 	remote.Guard(remove)
 	return listing(p, &cobra.Command{
 		Use:   "permissions",

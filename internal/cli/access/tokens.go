@@ -20,14 +20,21 @@ import (
 
 // TokensCommand returns `rollcall tokens`.
 func TokensCommand(p *program.Process) *cobra.Command {
+	var consent *remote.Consent
 	remove := remote.Command(p, &cobra.Command{
-		Use:     "delete NAME",
-		Short:   "Delete a token",
+		Use:   "delete NAME",
+		Short: "Delete a token",
+		Long: `Delete a token. If clients use the token, or its use is unknown, the command asks first on a terminal.
+In a script it only warns, because after a leak the thief is such a client.`,
 		Example: `  rollcall tokens delete ci`,
 		Args:    program.Args(1, 1),
 	}, func(ctx context.Context, c *remote.Client, args []string) error {
-		return submitRevocation(ctx, c, http.MethodDelete, "/tokens", url.Values{"name": {args[0]}}, "deleted token "+args[0])
+		return change{
+			method: http.MethodDelete, path: "/tokens", form: url.Values{"name": {args[0]}},
+			preview: remote.Query("of", "delete-token", "name", args[0]), done: "deleted token " + args[0],
+		}.revoke(ctx, p, c, consent)
 	})
+	consent = remote.NewConsent(p, remove, "tokens delete")
 	remote.Guard(remove)
 	return listing(p, &cobra.Command{
 		Use:   "tokens",
@@ -71,14 +78,23 @@ func listTokens(ctx context.Context, c *remote.Client) error {
 	if err := c.Get(ctx, "/tokens", nil, &list); err != nil {
 		return err
 	}
+	if c.JSON {
+		c.NoteUnanswered(list.Unanswered)
+	} else {
+		var uses []*opsv1.KeyUse
+		for _, t := range list.Tokens {
+			uses = append(uses, t.Use)
+		}
+		noteKnowledge(c, uses)
+	}
 	return c.Show(list, func(w io.Writer) {
-		table.Row(w, "TOKEN", "EXPIRES", "PERMISSIONS", "CREATOR")
+		table.Row(w, "TOKEN", "EXPIRES", "PERMISSIONS", "CREATOR", "LAST USE", "CLIENTS")
 		for _, t := range list.Tokens {
 			expires := "never"
 			if t.Expires != 0 {
 				expires = time.UnixMilli(t.Expires).UTC().Format(time.RFC3339)
 			}
-			table.Row(w, t.Name, expires, listGrants(t.Grants), cmp.Or(t.Creator, "unknown"))
+			table.Row(w, t.Name, expires, listGrants(t.Grants), cmp.Or(t.Creator, "unknown"), describeUse(c, t.Use), nameKeyClients(t.Use, maxNamed))
 		}
 	})
 }

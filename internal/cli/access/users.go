@@ -73,20 +73,19 @@ applications to that user, and then delete the old user.`,
 		return submitRevocation(ctx, c, http.MethodDelete, "/sessions", url.Values{"name": {args[0]}}, "ended the sessions of "+args[0])
 	})
 	var credentials *string
+	var consent *remote.Consent
 	remove := remote.Command(p, &cobra.Command{
 		Use:   "delete NAME",
 		Short: "Delete a user",
 		Long: `Delete a user with its sessions, access keys and certificates. If the user has created tokens, or
-access keys of others, the command asks what becomes of them.`,
+access keys of others, the command objects. Accept that they stay valid, or add --credentials=delete.`,
 		Example: `  rollcall users delete alice`,
 		Args:    program.Args(1, 1),
 	}, func(ctx context.Context, c *remote.Client, args []string) error {
-		form := url.Values{"name": {args[0]}}
-		if err := decideCredentials(ctx, p, c, *credentials, remote.Query("of", "delete-user", "user", args[0]), form); err != nil {
-			return err
-		}
-		return submitRevocation(ctx, c, http.MethodDelete, "/users", form, "deleted user "+args[0])
+		ch := change{method: http.MethodDelete, path: "/users", form: url.Values{"name": {args[0]}}, done: "deleted user " + args[0]}
+		return ch.withFate(*credentials, "of", "delete-user", "user", args[0]).revoke(ctx, p, c, consent)
 	})
+	consent = remote.NewConsent(p, remove, "users delete")
 	credentials = credentialsFlag(remove)
 	remote.Guard(remove)
 	return listing(p, &cobra.Command{

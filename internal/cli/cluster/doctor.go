@@ -90,6 +90,7 @@ func (d *doctor) examine(ctx context.Context) []finding {
 		{"password", one(d.checkPassword)},
 		{"signing key", one(d.checkSigningKey)},
 		{"tokens", one(d.checkTokens)},
+		{"creators", one(d.checkCreators)},
 		{"logins", fixed()},
 		{"company login", d.checkProviders},
 		{"members", d.needsProblems(d.checkMembers)},

@@ -144,14 +144,15 @@ func (s *session) currentFor(ctx context.Context, b *batch) (snapshot, error) {
 	return all, nil
 }
 
-// checkNamespaces refuses a dump whose configurations would be open to the permissions for a deleted namespace.
+// checkNamespaces refuses a dump whose namespaces would inherit what deleted ones have left.
 func (s *session) checkNamespaces(ctx context.Context, namespaces []sqldump.Namespace) error {
 	for _, n := range namespaces {
-		preview := s.Consequences(ctx, "namespace", remote.Query("of", "create", "namespace", n.ID))
-		if preview.Needs != "" {
+		var preview opsv1.Consequences
+		_ = s.Get(ctx, "/consequences/namespace", remote.Query("of", "create", "namespace", n.ID), &preview) // Nacos has no such route, and others may not ask
+		if preview.Needs != "" || len(preview.Objections) > 0 {
 			s.PrintNotices(preview.Notices)
-			return fmt.Errorf("nothing was imported, because permissions for a deleted namespace would apply to %s; delete them, or first run `%s`",
-				n.ID, program.CommandLine("namespaces add", []string{"--keep-permissions"}, n.ID))
+			return fmt.Errorf("nothing was imported, because a deleted namespace has left something under the ID %s; first run `%s`",
+				n.ID, program.CommandLine("namespaces add", nil, n.ID))
 		}
 	}
 	return nil

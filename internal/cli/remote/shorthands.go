@@ -28,6 +28,11 @@ func shorthands() []shorthand {
 		row("config set-key", "force", confirm.EmptyValue, confirm.BelowList),
 
 		// accounts and namespaces
+		row("anonymous close", "force", confirm.AnonymousClients, confirm.UnknownClients),
+		row("keys delete", "yes", confirm.CredentialInUse, confirm.UnknownClients),
+		row("namespaces add", "keep-permissions", confirm.LeftOverPermission),
+		row("permissions delete", "force", confirm.AnonymousClients, confirm.UnknownClients),
+		row("roles add", "keep-permissions", confirm.LeftOverPermission),
 
 		// instances, sites, settings and whole servers
 		row("drain", "yes", confirm.LastInstance, confirm.StaleProxy, confirm.VacantAddress, confirm.StoppingProcess),

@@ -57,18 +57,17 @@ var dialogs = map[string][]string{
 	"configs/undo.js askToUndo":                   {sendsPlan},
 	"confirm.js askIfObjected":                    {opensOther},
 	"confirm.js askToConfirm":                     {opensOther},
-	"consequences.js askToDelete":                 {sendsPlan},
 	"finder.js openFinder":                        {readsOnly},
 	"frame.js changePassword":                     {setsValue},
 	"pages/access.js access":                      {createsNew},
-	"pages/access.js removal":                     {namesFixed},
 	"pages/access.js withdrawal":                  {sendsPlan},
-	"pages/access.js users":                       {createsNew, setsValue, sendsPlan},
+	"pages/access.js users":                       {createsNew, setsValue, setsValue},
 	"pages/access.js permissions":                 {createsNew},
 	"pages/access.js tokens":                      {createsNew},
 	"pages/access.js keys":                        {createsNew},
 	"pages/members.js row":                        {setsValue},
 	"pages/namespaces.js edit":                    {setsValue},
+	"pages/namespaces.js remove":                  {sendsPlan},
 	"pages/services.js create":                    {createsNew},
 	"pages/settings.js change":                    {setsValue},
 	"pages/settings.js remove":                    {setsValue},
@@ -85,7 +84,7 @@ var (
 	// opening matches the calls that open a dialog with a purpose of its own. act is the wrapper of pages/access.js.
 	opening = regexp.MustCompile(`(function |await )?\b((ask|askToConfirm|askWithPreview|showModal)\(|act\((\{|\w+\())`)
 	// condition matches the ways to send a plan.
-	condition = regexp.MustCompile(`ifPlan|optionsOf\(|ending\.send\(|askToDelete|inheritance\.consent\(`)
+	condition = regexp.MustCompile(`ifPlan|optionsOf\(|ending\.send\(`)
 )
 
 func TestEveryDialogIsListed(t *testing.T) {

@@ -9,16 +9,16 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming"
 )
 
-// signers has a caller for each access key that has signed a request of a connection. These keys are in use until the
+// signers has a caller for each token or access key in the requests of a connection. These are in use until the
 // connection ends, because its instances and subscriptions need no further requests.
 type signers struct {
 	mu      sync.Mutex
 	callers []auth.Caller // only appended to
 }
 
-// note records a request, if an access key has signed it.
+// note records a request, if it has a token or an access key.
 func (s *signers) note(caller auth.Caller) {
-	if caller.AccessKey() == "" {
+	if caller.UseKey() == "" {
 		return
 	}
 	caller.NoteKeyUse()
@@ -40,14 +40,14 @@ func (s *signers) renew() []auth.Caller {
 	return callers
 }
 
-// KeyConnections returns the open connections by the IDs of the access keys that they have signed with. The last
+// KeyConnections returns the open connections by the use keys of their tokens and access keys. The last
 // use of these keys becomes the present.
 func (a *API) KeyConnections() map[string][]naming.Connection {
 	byKey := map[string][]naming.Connection{}
 	now := a.core.Now()
 	for _, c := range a.snapshot() {
 		for _, caller := range c.signers.renew() {
-			byKey[caller.AccessKey()] = append(byKey[caller.AccessKey()], c.connection(now))
+			byKey[caller.UseKey()] = append(byKey[caller.UseKey()], c.connection(now))
 		}
 	}
 	return byKey

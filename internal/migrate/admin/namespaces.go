@@ -138,14 +138,14 @@ func (s *Server) Namespaces(ctx context.Context) ([]Namespace, error) {
 	return slices.SortedFunc(maps.Values(all), func(a, b Namespace) int { return cmp.Compare(a.ID, b.ID) }), nil
 }
 
-// WouldInherit reports whether Rollcall has permissions for a deleted namespace with an ID.
+// WouldInherit reports whether Rollcall has permissions or old contents of a deleted namespace with an ID.
 func (s *Server) WouldInherit(ctx context.Context, id string) (bool, error) {
 	var preview opsv1.Consequences
 	err := s.get(ctx, operatorAPI+"/consequences/namespace", values("of", "create", "namespace", id), &preview)
 	if Refused(err) {
 		return false, nil // the creation gets the same refusal
 	}
-	return preview.Needs != "", err
+	return preview.Needs != "" || len(preview.Objections) > 0, err
 }
 
 // PutNamespace creates or changes a namespace in Rollcall.

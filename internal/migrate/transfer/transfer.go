@@ -363,8 +363,8 @@ func (r *run) checkNewNamespace(ctx context.Context, id string) (ok bool, err er
 	if !inherits {
 		return err == nil, err
 	}
-	return false, fmt.Errorf("the namespace %s was deleted in %s, and its permissions would apply again. "+
-		"Delete them, or run `%s`, or list the other namespaces in --namespaces",
+	return false, fmt.Errorf("the namespace %s was deleted in %s, and its permissions would apply again, or its old contents be shown. "+
+		"First run `%s`, or list the other namespaces in --namespaces",
 		id, r.to.Name, cmdline.Format("namespaces add", nil, id))
 }
 

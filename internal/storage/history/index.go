@@ -126,7 +126,7 @@ func (f *Filter) namespaceTerms() []term {
 		return nil
 	}
 	asked := slices.DeleteFunc(AccessKinds(), func(k Kind) bool { return !f.asksFor(k) })
-	return append(termsOf(asked...), termsOf(f.Namespace, string(AccessRefused))...)
+	return append(termsOf(asked...), termsOf(f.Namespace, string(AccessRefused), string(AccountChanged))...)
 }
 
 // serviceTerms returns the terms that services have in the kinds of records that f selects.

@@ -7,10 +7,13 @@ import (
 	"math"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/jsonstring"
+	"github.com/rollcall-registry/rollcall/internal/base/wildcard"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
 // The limits of one query.
@@ -196,7 +199,7 @@ func (f *Filter) matches(r *Record) bool {
 		return true
 	}
 	isInEveryNamespace := f.mayLackNamespace(e.Kind) && e.Service.Namespace == "" // such as a wrong password
-	return (f.Namespace == "" || f.Namespace == e.Service.Namespace || isInEveryNamespace) &&
+	return (f.Namespace == "" || f.Namespace == e.Service.Namespace || isInEveryNamespace || concernsPermissionIn(e, f.Namespace)) &&
 		(f.Group == "" || f.Group == e.Service.Group) &&
 		(f.Service == "" || f.Service == e.Service.Name) && f.matchesServices(e) &&
 		(f.Actor == "" || f.Actor == e.Cause.Actor) &&
@@ -209,6 +212,22 @@ func (f *Filter) matches(r *Record) bool {
 // mayLackNamespace reports whether a record of this kind matches every namespace if it has none.
 func (f *Filter) mayLackNamespace(kind Kind) bool {
 	return f.OnlyTrails || kind == AccessRefused || IsAccess(kind)
+}
+
+// concernsPermissionIn reports whether e is the change of a permission that covers a namespace. Such a record has no
+// namespace of its own, because only administrators may see it.
+func concernsPermissionIn(e *registry.Event, namespace string) bool {
+	if e.Kind != AccountChanged {
+		return false
+	}
+	detail := phrase.Decode[struct {
+		Values struct{ Resource, Namespace string }
+	}](e.DetailCode)
+	if detail == nil || detail.Values.Resource == "" {
+		return detail != nil && detail.Values.Namespace == namespace
+	}
+	pattern, _, hasParts := strings.Cut(detail.Values.Resource, ":")
+	return !hasParts || wildcard.Match(cmp.Or(pattern, registry.DefaultNamespace), namespace) // * and follow cover all
 }
 
 func (f *Filter) matchesServices(e *registry.Event) bool {
@@ -318,7 +337,7 @@ func (m *matcher) maybe(line []byte, h head) bool {
 			return false
 		}
 	}
-	return bytes.Contains(line, m.namespace) || m.filter.mayLackNamespace(Kind(h.kind))
+	return bytes.Contains(line, m.namespace) || m.filter.mayLackNamespace(Kind(h.kind)) || Kind(h.kind) == AccountChanged
 }
 
 func (m *matcher) maybeDataID(line []byte) bool {

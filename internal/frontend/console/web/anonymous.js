@@ -6,11 +6,10 @@ import { html, nothing } from './lit/lit-html.js'
 import { send } from './api.js'
 import { rollcall } from './commands.js'
 import { askToConfirm } from './confirm.js'
-import { forceField } from './consequences.js'
 import { describeGrant } from './grants.js'
 import { t } from './i18n.js'
 import { namespaceBadge } from './namespace.js'
-import { notices } from './notices.js'
+import { consequences, notices } from './notices.js'
 import { matches, parseResource } from './rights.js'
 import { link } from './route.js'
 import { self } from './session.js'
@@ -19,7 +18,7 @@ import { foldedList, mark, plain, say } from './ui.js'
 /** @typedef {{ state: string, last?: number, total?: number, moreClients?: boolean, clients?: { address: string, application?: string }[] }} Use */
 /** @typedef {{ namespace: string, open: boolean, use: Use }} Row */
 /** @typedef {{ enabled: boolean, grants: Grant[], namespaces: Row[], notices?: Notice[] }} Anonymous */
-/** @typedef {{ plan: string, removed: Grant[], breaks: Row[], complete: boolean, notices?: Notice[] }} Closing */
+/** @typedef {{ plan: string, removed: Grant[], breaks: Row[], notices?: Notice[], objections?: import('./objections.js').Objection[] }} Closing */
 
 const few = 5 // clients that are named without a click
 
@@ -32,7 +31,7 @@ export function openNote() {
 /**
  * Lists the namespaces, with what is open in each and who uses it without a login.
  * @param {Anonymous} list
- * @param {(use: Use) => unknown} describe draws the clients of a namespace, or counts them if they are many
+ * @param {(use: Use, isRefused: boolean) => unknown} describe draws the clients of a namespace, or counts them if they are many
  * @param {() => void} changed
  */
 export function anonymousSection(list, describe, changed) {
@@ -41,7 +40,7 @@ export function anonymousSection(list, describe, changed) {
   const access = (n) => !n.open ? mark('off', t('anonymous.closed')) : html`<details><summary>${mark('warn', t('anonymous.open'))}</summary>
     ${list.grants.filter((g) => matches(parseResource(g.resource).namespace, n.namespace)).map(describeGrant)}</details>`
   const rows = list.namespaces.map((n) => html`<tr><td>${n.namespace === '*' ? t('anonymous.all') : namespaceBadge(n.namespace)}</td><td>${access(n)}</td>
-    <td>${n.open || n.use.total ? describe(n.use) : nothing}${(n.use.total ?? 0) > few ? addresses(n.use) : nothing}</td>
+    <td>${n.open || n.use.total ? describe(n.use, !n.open) : nothing}${(n.use.total ?? 0) > few ? addresses(n.use) : nothing}</td>
     <td class="number">${n.open && n.namespace !== '*' ? html`<button class="danger" @click=${() => close(n.namespace, changed)}>${t('anonymous.require')}</button>` : nothing}</td></tr>`)
   const table = html`<table class="plain"><thead><tr><th>${t('namespace')}</th><th>${t('anonymous.access')}</th><th>${t('key.use')}</th><td></td></tr></thead><tbody>${rows}</tbody></table>`
   const state = !list.grants.length ? 'anonymous.none' : list.enabled ? 'anonymous.close' : 'anonymous.ignored'
@@ -69,12 +68,10 @@ function close(namespace, changed) {
     action: t('anonymous.require'),
     danger: true,
     preview: () => /** @type {Promise<Closing>} */ (send('POST', 'anonymous/close', { ...which, dryRun: true })),
-    body: ({ breaks, complete, notices: list }) => html`
-      ${breaks.length ? html`<p class="banner warn" role="alert">${t('anonymous.breaks')}</p>` : html`<p>${t('anonymous.harmless')}</p>`}
-      ${breaks.map((n) => html`<p>${namespaceBadge(n.namespace)}</p>${addresses(n.use)}`)}${notices(list)}${breaks.length || !complete ? forceField() : nothing}`,
-    command: (form) => rollcall(['anonymous', 'close', ...namespace ? [namespace] : []], { all: !namespace, force: form.has('force') }),
-    async run(form, ifPlan) {
-      await send('POST', 'anonymous/close', { ...which, ifPlan, force: form.has('force') })
+    body: (shown) => html`${shown.breaks.length ? nothing : html`<p>${t('anonymous.harmless')}</p>`}${consequences({ notices: [], ...shown })}`,
+    command: (_, accept) => rollcall(['anonymous', 'close', ...namespace ? [namespace] : []], { all: !namespace, accept }),
+    async run(_form, ifPlan, _shown, accept) {
+      await send('POST', 'anonymous/close', { ...which, ifPlan }, { accept })
       say(t('saved'))
       changed()
     },

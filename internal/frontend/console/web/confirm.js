@@ -19,7 +19,7 @@ import { ask, fault } from './ui.js'
  * @param {() => void} [spec.closed]
  * @param {(previewed: T) => boolean} [spec.ready]
  * @param {() => Promise<T>} spec.preview
- * @param {(previewed: T, draw: () => void) => unknown} spec.body
+ * @param {(previewed: T, draw: () => void, review: () => void) => unknown} spec.body calls review if a field changes what is previewed
  * @param {(form: FormData, ifPlan: string | undefined, previewed: T, accept: string[]) => unknown} spec.run
  */
 export function askToConfirm({ preview, body, run, ready, ...spec }) {
@@ -44,7 +44,7 @@ export function askToConfirm({ preview, body, run, ready, ...spec }) {
     /** @param {() => void} draw */
     body(draw) {
       redraw = draw
-      return previewed ? body(previewed, draw) : error ? fault(error) : html`<p class="muted">${t('preview')}…</p>`
+      return previewed ? body(previewed, draw, review) : error ? fault(error) : html`<p class="muted">${t('preview')}…</p>`
     },
     run: (/** @type {FormData} */ form, /** @type {string[]} */ accept) => previewed && run(form, previewed.plan, previewed, accept),
   })

@@ -128,7 +128,8 @@ export function changePassword() {
       const response = await setPassword(form.get('oldPassword'), password)
       const answer = await response.json().catch(() => ({}))
       if (!response.ok) throw new Refusal(response.status, answer)
-      confirmChange(answer)
+      // This session has been replaced by a new one.
+      confirmChange({ ...answer, notices: answer.notices?.filter((/** @type {import('./notices.js').Notice} */ n) => n.textCode?.code !== 'nothing-remains') })
     },
   })
 }

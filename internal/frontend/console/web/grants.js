@@ -25,14 +25,19 @@ export function grantFields() {
 }
 
 /**
- * Returns the permissions in the fields of grantFields. Names need one for each kind.
+ * Returns the permissions in the fields of grantFields. Each group and name of a list needs one, and names need one for each kind.
  * @param {FormData} form
  * @returns {Grant[]}
  */
 export function grantsOf(form) {
-  const [kind, pattern] = [textOf(form, 'kind'), textOf(form, 'pattern') || '*']
-  const endings = !kind && pattern === '*' ? ['*'] : (kind ? [kind] : ['naming', 'config']).map((k) => `${k}/${pattern}`)
-  return endings.map((ending) => ({ action: textOf(form, 'action'), resource: `${textOf(form, 'namespace')}:${textOf(form, 'group') || '*'}:${ending}` }))
+  /** @type {(field: string) => string[]} */
+  const listOf = (field) => {
+    const items = new Set(textOf(form, field).split(/[,，]/).map((item) => item.trim()).filter(Boolean))
+    return items.size ? [...items] : [textOf(form, field).trim() || '*'] // a lone comma must not stand for everything
+  }
+  const kind = textOf(form, 'kind')
+  const endings = listOf('pattern').flatMap((pattern) => !kind && pattern === '*' ? ['*'] : (kind ? [kind] : ['naming', 'config']).map((k) => `${k}/${pattern}`))
+  return listOf('group').flatMap((group) => endings.map((ending) => ({ action: textOf(form, 'action'), resource: `${textOf(form, 'namespace')}:${group}:${ending}` })))
 }
 
 /**
@@ -49,8 +54,8 @@ export function describeGrant({ action, resource }) {
 }
 
 /**
- * Returns the dialog that gives a user a permission. It creates the user if necessary, and a role
- * that is named after the user, because only roles have permissions.
+ * Returns the dialog that gives a user a permission. The server creates the user if necessary, and a role
+ * that is named after the user. The lists only serve the fields and the equivalent commands.
  * @param {{ users: { name: string, roles: string[], source?: string }[], permissions: (Grant & { role: string })[] }} all
  * @param {string} [chosen] the user
  */
@@ -77,25 +82,15 @@ export function grantDialog({ users, permissions }, chosen = '') {
     command(form) {
       const user = typed || 'USER'
       const role = roleOf(user)
+      const grants = grantsOf(form)
+      const own = permissions.filter((p) => p.role === role)
       return [
         ...roles.has(user) ? [] : [['users', 'add', user]], ...roles.get(user)?.includes(role) ? [] : [['roles', 'add', role, user]],
-        ...grantsOf(form).map((g) => ['permissions', 'add', role, g.action, g.resource]),
+        ...grants.filter((g) => !own.some((p) => p.resource === g.resource && p.action === g.action)).map((g) => ['permissions', 'add', role, g.action, g.resource]),
+        ...own.filter((p) => grants.some((g) => p.resource === g.resource && p.action !== g.action)).map((p) => ['permissions', 'delete', role, p.action, p.resource]),
       ].map((words) => rollcall(words)).join('\n')
     },
     /** @param {FormData} form */
-    async run(form) {
-      const [user, role] = [typed, roleOf(typed)]
-      const created = roles.has(user) ? undefined : await send('POST', 'users', {}, { name: user, password: form.get('password') })
-      const own = roles.get(user) ?? []
-      roles.set(user, own) // so that a second attempt continues after the last step that worked
-      if (!own.includes(role)) {
-        await send('POST', 'roles', {}, { user, role })
-        own.push(role)
-      }
-      for (const grant of grantsOf(form)) {
-        if (!permissions.some((p) => p.role === role && p.action === grant.action && p.resource === grant.resource)) await send('POST', 'permissions', {}, { role, ...grant })
-      }
-      return created
-    },
+    run: (form) => send('POST', 'grants', {}, { user: typed, password: textOf(form, 'password'), grant: grantsOf(form).map((g) => `${g.action} ${g.resource}`) }),
   }
 }

@@ -15,11 +15,23 @@ export function notices(list = []) {
   return list.map(({ text, textCode, warning }) => {
     const moment = textCode?.values?.moment
     const translated = serverText(text, textCode)
-    const sentence = translated === text ? `${text[0].toUpperCase()}${text.slice(1)}${/[.。]$/.test(text) ? '' : '.'}` : translated
+    const beginsWithName = Object.values(textCode?.values ?? {}).some((value) => text.startsWith(`${value} `)) // case tells names apart
+    const sentence = translated === text ? `${beginsWithName ? text[0] : text[0].toUpperCase()}${text.slice(1)}${/[.。]$/.test(text) ? '' : '.'}` : translated
     const local = moment ? sentence.replace(moment, when(Date.parse(moment))) : sentence
     const parts = local.split('`').map((part, i) => i % 2 ? html`<code>${plain(part)}</code>` : plain(part))
     return html`<p class=${warning ? 'banner warn' : 'muted'} role="status">${parts}</p>`
   })
+}
+
+/** @typedef {{ notices: Notice[], objections?: import('./objections.js').Objection[], blocked?: boolean, plan: string }} Consequences */
+
+/**
+ * Draws who would gain or lose access by a change. It leaves out the objections, which have their boxes.
+ * @param {Consequences} preview
+ */
+export function consequences({ notices: list, objections = [] }) {
+  const objected = new Set(objections.map((o) => o.text))
+  return notices(list.filter((n) => !objected.has(n.text)))
 }
 
 /**

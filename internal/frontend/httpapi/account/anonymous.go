@@ -1,10 +1,12 @@
 package account
 
 import (
+	"context"
 	"strings"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/confirm"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
@@ -19,9 +21,18 @@ func isBrowser(x *httpd.Exchange) bool {
 }
 
 // listAnonymous answers GET /rollcall/v1/anonymous.
-func (a *API) listAnonymous(x *httpd.Exchange) (any, error) { return a.anonymous(x) }
+func (a *API) listAnonymous(x *httpd.Exchange) (any, error) {
+	return runningClients{a}.Anonymous(x.Context())
+}
 
-func (a *API) anonymous(x *httpd.Exchange) (opsv1.Anonymous, error) {
+// runningClients implements [auth.Clients].
+type runningClients struct{ *API }
+
+func (a runningClients) Uses(ctx context.Context, keys []string) (auth.Uses, error) {
+	return a.clients.Uses(ctx, keys)
+}
+
+func (a runningClients) Anonymous(ctx context.Context) (opsv1.Anonymous, error) {
 	grants := a.accounts.AnonymousGrants()
 	listed := append(a.clients.CreatedNamespaces(), registry.NamespaceID(""))
 	for _, g := range grants {
@@ -32,7 +43,7 @@ func (a *API) anonymous(x *httpd.Exchange) (opsv1.Anonymous, error) {
 	if len(grants) == 0 && !a.authorizer.AllowsAnonymous() {
 		listed = nil
 	}
-	list, err := a.clients.AnonymousClients(x.Context(), listed)
+	list, err := a.clients.AnonymousClients(ctx, listed)
 	list.Enabled, list.Grants = a.authorizer.AllowsAnonymous(), auth.WireGrants(grants)
 	for i := range list.Namespaces {
 		list.Namespaces[i].Open = a.accounts.IsOpen(list.Namespaces[i].Namespace)
@@ -40,44 +51,36 @@ func (a *API) anonymous(x *httpd.Exchange) (opsv1.Anonymous, error) {
 	return list, err
 }
 
-// closeAnonymous answers POST /rollcall/v1/anonymous/close. Parameters: namespace or all, force, dryRun, ifPlan.
+// closeAnonymous answers POST /rollcall/v1/anonymous/close. Parameters: namespace or all, and the terms.
 func (a *API) closeAnonymous(x *httpd.Exchange) (any, error) {
 	if err := a.accounts.CatchUp(x.Context()); err != nil { // otherwise the list could lack a new namespace
 		return nil, err
 	}
-	order := auth.Closing{Namespace: param(x, "namespace"), Created: a.clients.CreatedNamespaces()}
-	var isAll bool
-	for name, value := range map[string]*bool{"all": &isAll, "force": &order.Force, "dryRun": &order.DryRun} {
-		var err error
-		if *value, err = opswire.Boolean(x.Params(), name); err != nil {
-			return nil, err
-		}
+	terms, err := opswire.ReadTerms(x.Params(), force())
+	if err != nil {
+		return nil, err
+	}
+	order := auth.Closing{
+		Namespace: param(x, "namespace"), Created: a.clients.CreatedNamespaces(), Accepted: terms.Accepted, DryRun: terms.IsDryRun, IfPlan: terms.IfPlan,
+	}
+	isAll, err := opswire.Boolean(x.Params(), "all")
+	if err != nil {
+		return nil, err
 	}
 	if isAll == (order.Namespace != "") {
 		return nil, &auth.Error{Reason: auth.Invalid, Field: "namespace", Text: "send either namespace or all=true"}
 	}
-	var err error
-	if order.IfPlan, err = opswire.IfPlan(x.Params()); err != nil {
+	if order.Clients, err = (runningClients{a}).Anonymous(x.Context()); err != nil {
 		return nil, err
 	}
-	if order.Clients, err = a.anonymous(x); err != nil {
-		return nil, err
+	result, err := a.accounts.CloseAnonymous(x.Context(), cause(x, "close anonymous access"), order)
+	if order.DryRun {
+		result.Objections = opswire.Objections(result.Found)
 	}
-	return a.accounts.CloseAnonymous(x.Context(), cause(x, "close anonymous access"), order)
+	return result.AnonymousClosing, err
 }
 
-// checkNarrowing applies the check of a closing to the deletion of a permission, or of a role if p has no resource.
-// The parameter force skips it.
-func (a *API) checkNarrowing(x *httpd.Exchange, p auth.Permission) error {
-	if p.Role != auth.AnonymousRole || param(x, "force") == "true" {
-		return nil
-	}
-	if err := a.accounts.CatchUp(x.Context()); err != nil {
-		return err
-	}
-	clients, err := a.anonymous(x)
-	if err != nil {
-		return err
-	}
-	return a.accounts.CheckNarrowing(p, &clients)
+// force is the shorthand of the routes that take permissions from the clients without a login.
+func force() opswire.Shorthand {
+	return opswire.Accepts(opsv1.NeedsForce, confirm.AnonymousClients, confirm.UnknownClients)
 }

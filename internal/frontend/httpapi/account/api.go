@@ -32,8 +32,8 @@ type API struct {
 
 // Clients knows the clients of all members.
 type Clients interface {
-	// AddKeyUses adds the uses to a list of access keys.
-	AddKeyUses(context.Context, *opsv1.AccessKeys) error
+	// Uses is as in [auth.Clients].
+	Uses(ctx context.Context, keys []string) (auth.Uses, error)
 	// AnonymousClients returns the clients without a login, with an entry for each of the namespaces.
 	AnonymousClients(ctx context.Context, namespaces []string) (opsv1.Anonymous, error)
 	// Consequences adds the running clients to a forecast.
@@ -221,6 +221,12 @@ func cause(x *httpd.Exchange, op string) command.Cause {
 	return command.Cause{Kind: command.CauseRequest, API: "http", Op: op, From: x.Client(), Actor: x.User()}
 }
 
+// unasked is [cause] with the objections to a change. Nacos's clients can accept none, so the audit trail notes them.
+func (a nacosAPI) unasked(x *httpd.Exchange, op string, change auth.Command) command.Cause {
+	forecast, _ := a.accounts.Foresee(x.Context(), change, "", runningClients{a.API}) // the change does not depend on it
+	return auth.Despite(cause(x, op), forecast.Objections)
+}
+
 func (a nacosAPI) createUser(x *httpd.Exchange) {
 	p, err := required(x, "username", "password")
 	if err == nil {
@@ -273,7 +279,7 @@ func (a nacosAPI) addRole(x *httpd.Exchange) {
 		err = &auth.Error{Reason: auth.Forbidden, Text: "role '" + auth.AdminRole + "' is not permitted to create! Use: rollcall roles add " + auth.AdminRole + " USER"}
 	}
 	if err == nil {
-		err = a.accounts.AddRole(x.Context(), cause(x, "add role"), p[0], p[1])
+		err = a.accounts.AddRole(x.Context(), a.unasked(x, "add role", &auth.AddRole{Role: p[0], User: p[1]}), p[0], p[1])
 		err = reword(err, auth.Exists, "user '"+p[1]+"' already bound to the role '"+p[0]+"'!")
 		err = reword(err, auth.NotFound, "user '"+clip(p[1])+"' not found!")
 	}
@@ -284,9 +290,8 @@ func (a nacosAPI) dropRole(x *httpd.Exchange) {
 	p, err := required(x, "role")
 	user := strings.Clone(x.Params().Optional("username", ""))
 	if err == nil && user == "" {
-		err = a.checkNarrowing(x, auth.Permission{Role: p[0]})
-	}
-	if err == nil {
+		err = a.accounts.DropRole(x.Context(), a.unasked(x, "delete role", &auth.DropRole{Role: p[0]}), p[0], "")
+	} else if err == nil {
 		err = a.accounts.DropRole(x.Context(), cause(x, "delete role"), p[0], user)
 	}
 	a.change(x, "delete role of user "+user+" ok!", ignore(err, auth.NotFound))
@@ -313,10 +318,7 @@ func (a nacosAPI) addPermission(x *httpd.Exchange) {
 func (a nacosAPI) dropPermission(x *httpd.Exchange) {
 	p, err := permission(x)
 	if err == nil {
-		err = a.checkNarrowing(x, p)
-	}
-	if err == nil {
-		err = a.accounts.DropPermission(x.Context(), cause(x, "delete permission"), p)
+		err = a.accounts.DropPermission(x.Context(), a.unasked(x, "delete permission", &auth.DropPermission{Permission: p}), p)
 	}
 	a.change(x, "delete permission ok!", ignore(err, auth.NotFound))
 }

@@ -20,7 +20,7 @@ const resourcePassword httpd.Resource = "console/user/password"
 func Authorize(authorizer *auth.Authorizer) httpd.AuthorizeFunc {
 	return func(x *httpd.Exchange, need auth.Access) (auth.Caller, *httpd.Denial) {
 		caller, refusal := decide(authorizer, x, need)
-		if caller.AccessKey() != "" {
+		if caller.UseKey() != "" {
 			caller.NoteKeyRequest(x.KeyClient())
 		}
 		if refusal == nil {

@@ -1,50 +1,81 @@
 package account
 
 import (
+	"slices"
+
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/confirm"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
-// consequences answers GET /rollcall/v1/consequences/accounts. Parameters: of, and user, role, action and resource as the change needs them.
+// consequences answers GET /rollcall/v1/consequences/accounts. Parameters: of, and those of that change.
+//
+// The console and the commands ask here instead of making a dry run, because a member of v1.4 would ignore dryRun and make the change.
 func (a *API) consequences(x *httpd.Exchange) (any, error) {
 	user, role := param(x, "user"), param(x, "role")
 	change, ok := map[string]auth.Command{
 		"delete-user":       &auth.RemoveUser{Name: user},
 		"add-role":          &auth.AddRole{Role: role, User: user},
-		"delete-role":       &auth.LeaveRole{Role: role, User: user},
+		"delete-role":       roleDeletion(role, user),
 		"delete-permission": &auth.DropPermission{Permission: permissionOf(x)},
+		"delete-key":        &auth.DropAccessKey{ID: param(x, "id")},
+		"delete-token":      &auth.DropToken{Name: param(x, "name")},
 	}[param(x, "of")]
 	if !ok {
-		return nil, opswire.Refusef(400, "of: %.64q is not delete-user, add-role, delete-role or delete-permission", param(x, "of"))
+		return nil, opswire.Refusef(400, "of: %.64q is not delete-user, add-role, delete-role, delete-permission, delete-key or delete-token", param(x, "of"))
 	}
-	forecast, err := a.accounts.Foresee(x.Context(), change)
+	forecast, err := a.foresee(x, change)
 	if err != nil {
 		return nil, err
 	}
-	answer := a.clients.Consequences(x.Context(), forecast)
-	_, isDrop := change.(*auth.DropPermission)
-	if isDrop && role == auth.AnonymousRole {
-		clients, err := a.anonymous(x)
-		if err != nil {
-			return nil, err
-		}
-		risks := a.accounts.ForeseeNarrowing(permissionOf(x), &clients)
-		if len(risks) > 0 {
-			answer.Notices, answer.Needs = append(risks, answer.Notices...), opsv1.NeedsForce
-		}
-	}
-	return answer, nil
+	return opswire.WithObjections(a.clients.Consequences(x.Context(), forecast), forecast), nil
 }
 
-// checkPlan checks the parameter ifPlan of a change.
-func (a *API) checkPlan(x *httpd.Exchange, change auth.Command) error {
-	ifPlan, err := opswire.IfPlan(x.Params())
-	if err != nil {
-		return err
+func roleDeletion(role, user string) auth.Command {
+	if user == "" {
+		return &auth.DropRole{Role: role}
 	}
-	return a.accounts.CheckPlan(x.Context(), change, ifPlan)
+	return &auth.LeaveRole{Role: role, User: user}
+}
+
+func (a *API) foresee(x *httpd.Exchange, change auth.Command) (auth.Forecast, error) {
+	return a.accounts.Foresee(x.Context(), change, auth.Fate(param(x, "credentials")), runningClients{a})
+}
+
+// review answers a request for a change that may meet objections. Unless one stops it, or it is a dry run, carry makes the change.
+func (a *API) review(x *httpd.Exchange, change auth.Command, carry func(confirm.Accepted) (opsv1.Revoked, error),
+	shorthands ...opswire.Shorthand,
+) (any, error) {
+	terms, err := opswire.ReadTerms(x.Params(), shorthands...)
+	if err != nil {
+		return nil, err
+	}
+	forecast, err := a.foresee(x, change)
+	if err != nil {
+		return nil, err
+	}
+	refusal := forecast.Check(terms.IfPlan, terms.Accepted)
+	if terms.IsDryRun || refusal != nil {
+		if err := a.accounts.Try(change); err != nil { // nobody is asked about a change that fails anyway
+			return nil, err
+		}
+	}
+	if terms.IsDryRun {
+		found := opswire.Objections(slices.Concat(forecast.Objections, forecast.Cautions))
+		return opsv1.Revoked{Notices: a.clients.Consequences(x.Context(), forecast).Notices, Objections: found, Plan: forecast.Plan}, nil
+	}
+	if refusal != nil {
+		return nil, refusal
+	}
+	answer, err := carry(terms.Accepted)
+	answer.Notices = slices.Concat(opswire.Warnings(opswire.Objections(forecast.Cautions)), answer.Notices)
+	switch change.(type) {
+	case *auth.DropAccessKey, *auth.DropToken: // what is known about their use
+		answer.Notices = append(answer.Notices, a.clients.Consequences(x.Context(), forecast).Notices...)
+	}
+	return answer, err
 }
 
 // revocation answers GET /rollcall/v1/revocation. Parameters: user; or role and user; or role, action and resource.

@@ -8,6 +8,8 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/auth"
+	"github.com/rollcall-registry/rollcall/internal/base/textvalue"
+	"github.com/rollcall-registry/rollcall/internal/confirm"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
@@ -54,6 +56,7 @@ func (a *API) operatorRoutes() []httpd.Route {
 		get("/consequences/accounts", opswire.Reply(a.log, a.consequences)),
 		get("/revocation", opswire.Reply(a.log, a.revocation)),
 
+		change("POST", "/grants", a.grantAccess),
 		change("POST", "/roles", a.giveRole),
 		change("DELETE", "/roles", a.takeRole),
 
@@ -68,7 +71,7 @@ func (a *API) operatorRoutes() []httpd.Route {
 		change("POST", "/access-keys", a.newAccessKey),
 		change("DELETE", "/access-keys/{id}", a.removeAccessKey),
 
-		get("/tokens", a.listTokens),
+		get("/tokens", opswire.Reply(a.log, a.listTokens)),
 		change("POST", "/tokens", a.newToken),
 		change("DELETE", "/tokens/{name}", a.removeToken),
 
@@ -210,13 +213,12 @@ func (a *API) newPassword(x *httpd.Exchange) (any, error) {
 	return answer, err
 }
 
-// removeUser answers DELETE /rollcall/v1/users. Parameters: name, credentials, ifPlan.
+// removeUser answers DELETE /rollcall/v1/users. Parameters: name, credentials, and the [opswire.Terms].
 func (a *API) removeUser(x *httpd.Exchange) (any, error) {
 	change := &auth.RemoveUser{Name: accountName(x)}
-	if err := a.checkPlan(x, change); err != nil {
-		return nil, err
-	}
-	return a.dismiss(x, "delete user", auth.Dismissal{User: change.Name}, a.guard.Remaining(change))
+	return a.review(x, change, func(accepted confirm.Accepted) (opsv1.Revoked, error) {
+		return a.dismiss(x, "delete user", auth.Dismissal{User: change.Name, Accepted: accepted}, a.guard.Remaining(change))
+	})
 }
 
 // dismiss carries out an order with the parameter credentials.
@@ -233,20 +235,32 @@ func (a *API) endSessions(x *httpd.Exchange) (any, error) {
 	return a.revoked(x, left, err)
 }
 
-// giveRole answers POST /rollcall/v1/roles. Parameters: role, user, keepPermissions, ifPlan.
-func (a *API) giveRole(x *httpd.Exchange) (any, error) {
-	change := &auth.AddRole{Role: param(x, "role"), User: param(x, "user")}
-	isAgreed, err := opswire.Boolean(x.Params(), "keepPermissions")
-	if err == nil {
-		err = a.checkPlan(x, change)
-	}
-	if err == nil && !isAgreed {
-		err = a.accounts.CheckNewHolder(x.Context(), change.Role)
-	}
+// grantAccess answers POST /rollcall/v1/grants. Parameters: user; password, for a new user; grant, as for a token.
+func (a *API) grantAccess(x *httpd.Exchange) (any, error) {
+	grants, err := grantsOf(x)
 	if err != nil {
 		return nil, err
 	}
-	return opsv1.Done{}, a.accounts.AddRole(x.Context(), cause(x, "add role"), change.Role, change.User)
+	weakness, warnings, err := a.accounts.GrantAccess(x.Context(), cause(x, "grant access"), param(x, "user"), password(x, "password"), grants)
+	notices := a.clients.Consequences(x.Context(), auth.Forecast{Warnings: warnings}).Notices
+	return opsv1.Revoked{Done: opsv1.Done{Warning: weakness}, Notices: notices}, err
+}
+
+// giveRole answers POST /rollcall/v1/roles. Parameters: role, user, and the [opswire.Terms].
+func (a *API) giveRole(x *httpd.Exchange) (any, error) {
+	change := &auth.AddRole{Role: param(x, "role"), User: storedName(x, "user")}
+	return a.review(x, change, func(confirm.Accepted) (opsv1.Revoked, error) {
+		return opsv1.Revoked{}, a.accounts.AddRole(x.Context(), cause(x, "add role"), change.Role, change.User)
+	}, opswire.Accepts(opsv1.NeedsKeepPermissions, confirm.LeftOverPermission))
+}
+
+// storedName returns the user in a parameter as it is stored. The change refuses an invalid one.
+func storedName(x *httpd.Exchange, name string) string {
+	user, err := auth.UserName(param(x, name))
+	if err != nil {
+		return param(x, name)
+	}
+	return user
 }
 
 // takeRole answers DELETE /rollcall/v1/roles. Without the parameter user, it deletes the role with
@@ -255,22 +269,14 @@ func (a *API) takeRole(x *httpd.Exchange) (any, error) {
 	if _, sent := x.Params().Get("user"); sent && param(x, "user") == "" {
 		return nil, &auth.Error{Reason: auth.Invalid, Field: "user", Text: "the parameter user is empty. Specify the user who should lose the role, or omit the parameter to delete the whole role"}
 	}
-	role, user := param(x, "role"), param(x, "user")
-	var err error
-	if user == "" {
-		err = a.checkNarrowing(x, auth.Permission{Role: role})
-	} else {
-		err = a.checkPlan(x, &auth.LeaveRole{Role: role, User: user})
-	}
-	if err != nil {
-		return nil, err
-	}
-	left := a.guard.Remaining(&auth.DropRole{Role: role, User: user})
-	if role == auth.AdminRole && user != "" {
-		return a.dismiss(x, "delete role", auth.Dismissal{User: user, KeepsAccount: true}, left)
-	}
-	err = a.accounts.DropRole(x.Context(), cause(x, "delete role"), role, user)
-	return a.revoked(x, left, err)
+	role, user := param(x, "role"), storedName(x, "user")
+	return a.review(x, roleDeletion(role, user), func(accepted confirm.Accepted) (opsv1.Revoked, error) {
+		left := a.guard.Remaining(&auth.DropRole{Role: role, User: user})
+		if role == auth.AdminRole && user != "" {
+			return a.dismiss(x, "delete role", auth.Dismissal{User: user, KeepsAccount: true, Accepted: accepted}, left)
+		}
+		return a.revoked(x, left, a.accounts.DropRole(x.Context(), cause(x, "delete role"), role, user))
+	}, force())
 }
 
 func (a *API) listPermissions(x *httpd.Exchange) {
@@ -291,27 +297,29 @@ func (a *API) givePermission(x *httpd.Exchange) (any, error) {
 
 func (a *API) takePermission(x *httpd.Exchange) (any, error) {
 	change := &auth.DropPermission{Permission: permissionOf(x)}
-	if err := a.checkPlan(x, change); err != nil {
-		return nil, err
-	}
-	if err := a.checkNarrowing(x, change.Permission); err != nil {
-		return nil, err
-	}
-	left := a.guard.Remaining(change)
-	err := a.accounts.DropPermission(x.Context(), cause(x, "delete permission"), permissionOf(x))
-	return a.revoked(x, left, err)
+	return a.review(x, change, func(confirm.Accepted) (opsv1.Revoked, error) {
+		left := a.guard.Remaining(change)
+		return a.revoked(x, left, a.accounts.DropPermission(x.Context(), cause(x, "delete permission"), change.Permission))
+	}, force())
 }
 
 func wireKey(k auth.AccessKey) opsv1.AccessKey {
-	return opsv1.AccessKey{ID: k.ID, Secret: k.Secret, User: k.User, Region: k.Region}
+	return opsv1.AccessKey{ID: k.ID, Secret: k.Secret, User: k.User, Region: k.Region, Creator: k.Creator}
 }
 
 func (a *API) listAccessKeys(x *httpd.Exchange) (any, error) {
-	list := opsv1.AccessKeys{AccessKeys: []opsv1.AccessKey{}}
-	for _, k := range a.accounts.AccessKeys() {
-		list.AccessKeys = append(list.AccessKeys, wireKey(k))
+	keys := a.accounts.AccessKeys()
+	ids := make([]string, len(keys))
+	for i, k := range keys {
+		ids[i] = k.ID
 	}
-	err := a.clients.AddKeyUses(x.Context(), &list)
+	uses, err := a.clients.Uses(x.Context(), ids)
+	list := opsv1.AccessKeys{AccessKeys: []opsv1.AccessKey{}, UsesKnownSince: uses.KnownSince, Unanswered: uses.Unanswered, UnknownSites: uses.UnknownSites}
+	for _, k := range keys {
+		key := wireKey(k)
+		key.Use = uses.ByKey[k.ID]
+		list.AccessKeys = append(list.AccessKeys, key)
+	}
 	return list, err
 }
 
@@ -321,9 +329,11 @@ func (a *API) newAccessKey(x *httpd.Exchange) (any, error) {
 }
 
 func (a *API) removeAccessKey(x *httpd.Exchange) (any, error) {
-	left := a.guard.Remaining(&auth.DropAccessKey{ID: pathValue(x, "id")})
-	err := a.accounts.DeleteAccessKey(x.Context(), cause(x, "delete access key"), pathValue(x, "id"))
-	return a.revoked(x, left, err)
+	change := &auth.DropAccessKey{ID: pathValue(x, "id")}
+	return a.review(x, change, func(confirm.Accepted) (opsv1.Revoked, error) {
+		left := a.guard.Remaining(change)
+		return a.revoked(x, left, a.accounts.DeleteAccessKey(x.Context(), cause(x, "delete access key"), change.ID))
+	})
 }
 
 func wireToken(t auth.MachineToken) opsv1.Token {
@@ -334,28 +344,29 @@ func wireToken(t auth.MachineToken) opsv1.Token {
 	return token
 }
 
-func (a *API) listTokens(x *httpd.Exchange) {
+func (a *API) listTokens(x *httpd.Exchange) (any, error) {
+	tokens := a.accounts.MachineTokens()
 	list := opsv1.Tokens{Tokens: []opsv1.Token{}}
-	for _, t := range a.accounts.MachineTokens() {
-		list.Tokens = append(list.Tokens, wireToken(t))
+	if len(tokens) == 0 {
+		return list, nil
 	}
-	opswire.Answer(x, 200, list)
+	keys := make([]string, len(tokens))
+	for i, t := range tokens {
+		keys[i] = t.UseKey()
+	}
+	uses, err := a.clients.Uses(x.Context(), keys)
+	list.UsesKnownSince = uses.KnownSince
+	list.Unanswered = uses.Unanswered
+	for i, t := range tokens {
+		token := wireToken(t)
+		token.Use = uses.ByKey[keys[i]]
+		list.Tokens = append(list.Tokens, token)
+	}
+	return list, err
 }
 
-// newToken answers POST /rollcall/v1/tokens. Parameters: name; ttl, such as 720h (without it,
-// the token does not expire); grant, once for each permission, with the action and the
-// resource, as in "rw dev:*:*".
-func (a *API) newToken(x *httpd.Exchange) (any, error) {
-	var ttl time.Duration
-	if text := param(x, "ttl"); text != "" {
-		parsed, err := time.ParseDuration(text)
-		if err != nil || parsed <= 0 {
-			return nil, auth.RefuseField(auth.Invalid, "ttl", phrase.New("ttl-invalid", "ttl: write a duration such as 720h",
-				"有效时长应写成 720h 的形式。"))
-		}
-		ttl = parsed
-	}
-	var grants []auth.Grant
+// grantsOf reads the parameter grant, which may be repeated.
+func grantsOf(x *httpd.Exchange) (grants []auth.Grant, err error) {
 	for name, value := range x.Params().All() {
 		if name != "grant" {
 			continue
@@ -366,6 +377,26 @@ func (a *API) newToken(x *httpd.Exchange) (any, error) {
 		}
 		grants = append(grants, auth.Grant{Resource: strings.TrimSpace(resource), Action: action})
 	}
+	return grants, nil
+}
+
+// newToken answers POST /rollcall/v1/tokens. Parameters: name; ttl, such as 90d (without it,
+// the token does not expire); grant, once for each permission, with the action and the
+// resource, as in "rw dev:*:*".
+func (a *API) newToken(x *httpd.Exchange) (any, error) {
+	var ttl time.Duration
+	if text := param(x, "ttl"); text != "" {
+		parsed, err := textvalue.ParseDuration(text)
+		if err != nil || parsed <= 0 {
+			return nil, auth.RefuseField(auth.Invalid, "ttl", phrase.New("ttl-invalid", "ttl: write a duration such as 12h or 90d",
+				"有效时长应写成 12h 或 90d 的形式。"))
+		}
+		ttl = parsed
+	}
+	grants, err := grantsOf(x)
+	if err != nil {
+		return nil, err
+	}
 	secret, token, err := a.accounts.CreateToken(x.Context(), cause(x, "create token"), param(x, "name"), grants, ttl)
 	created := wireToken(token)
 	created.Token, created.Creator = secret, x.User()
@@ -373,9 +404,11 @@ func (a *API) newToken(x *httpd.Exchange) (any, error) {
 }
 
 func (a *API) removeToken(x *httpd.Exchange) (any, error) {
-	left := a.guard.Remaining(&auth.DropToken{Name: accountName(x)})
-	err := a.accounts.DeleteToken(x.Context(), cause(x, "delete token"), accountName(x))
-	return a.revoked(x, left, err)
+	change := &auth.DropToken{Name: accountName(x)}
+	return a.review(x, change, func(confirm.Accepted) (opsv1.Revoked, error) {
+		left := a.guard.Remaining(change)
+		return a.revoked(x, left, a.accounts.DeleteToken(x.Context(), cause(x, "delete token"), change.Name))
+	})
 }
 
 func (a *API) listCertificates(x *httpd.Exchange) {

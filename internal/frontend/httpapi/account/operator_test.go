@@ -103,6 +103,7 @@ func TestMachineTokens(t *testing.T) {
 		got := decode[opsv1.Token](r.operate("POST /tokens?name=ci&ttl=1h&grant=r dev:*:*&grant=rw prod:*:*"))
 		r.ask(got.Token, "GET /v2/who").is("user token:ci")
 		wantEqual(t, decode[opsv1.Tokens](r.operate("GET /tokens")).Tokens, []opsv1.Token{{
+			Use:  &opsv1.KeyUse{State: opsv1.KeyUnused},
 			Name: "ci", Creator: "nacos", Created: time.Now().UnixMilli(), Expires: time.Now().Add(time.Hour).UnixMilli(),
 			Grants: []opsv1.Grant{{Resource: "dev:*:*", Action: "r"}, {Resource: "prod:*:*", Action: "rw"}},
 		}})

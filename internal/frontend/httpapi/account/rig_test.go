@@ -171,14 +171,20 @@ func decode[T any](a answer) (value T) {
 
 type noClients struct{}
 
-func (noClients) AddKeyUses(context.Context, *opsv1.AccessKeys) error { return nil }
+func (noClients) Uses(_ context.Context, keys []string) (auth.Uses, error) {
+	uses := auth.Uses{ByKey: map[string]*opsv1.KeyUse{}}
+	for _, key := range keys {
+		uses.ByKey[key] = &opsv1.KeyUse{State: opsv1.KeyUnused}
+	}
+	return uses, nil
+}
 
 func (noClients) AnonymousClients(context.Context, []string) (opsv1.Anonymous, error) {
 	return opsv1.Anonymous{Complete: true}, nil
 }
 
 func (noClients) Consequences(_ context.Context, f auth.Forecast) opsv1.Consequences {
-	return opsv1.Consequences{Needs: f.Needs, Plan: f.Plan}
+	return opsv1.Consequences{Plan: f.Plan}
 }
 
 func (noClients) CreatedNamespaces() []string { return nil }

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"strconv"
 
+	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/base/textvalue"
 	"github.com/rollcall-registry/rollcall/internal/command"
+	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/confirm"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/opswire"
 	"github.com/rollcall-registry/rollcall/internal/frontend/httpapi/values"
@@ -37,30 +39,44 @@ func (a *API) namespaces(x *httpd.Exchange) (any, error) {
 }
 
 // createNamespace answers POST /rollcall/v1/namespaces. Parameters: id (chosen by the
-// server if absent), name (the ID if absent), description, keepPermissions, ifPlan.
+// server if absent), name (the ID if absent), description, startClean, and the [opswire.Terms].
 func (a *API) createNamespace(x *httpd.Exchange) (any, error) {
 	id, _ := x.Params().Get("id")
 	n := readNamespace(x.Params(), cmp.Or(id, values.NewNamespaceID()))
-	isAgreed, err := opswire.Boolean(x.Params(), "keepPermissions")
+	terms, err := opswire.ReadTerms(x.Params(), opswire.Accepts(opsv1.NeedsKeepPermissions, confirm.LeftOverPermission))
+	if err != nil {
+		return nil, err
+	}
+	startsClean, err := opswire.Boolean(x.Params(), "startClean")
 	if err != nil {
 		return nil, err
 	}
 	if err := naming.CheckNewNamespace(n); err != nil {
 		return nil, refuseNamespace("create the namespace", err)
 	}
-	forecast, err := a.checkNamespacePlan(x, n.ID, false)
-	if err != nil {
+	forecast, err := a.foreseeNamespace(x, n.ID, false)
+	if err = cmp.Or(err, a.cfg.Naming.CheckNamespaceWritable(n.ID)); err != nil {
+		return nil, duringChange("create the namespace", err)
+	}
+	var inherited []confirm.Objection
+	if startsClean {
+		inherited, forecast.Objections = forecast.Objections, nil
+	}
+	if terms.IsDryRun {
+		return a.previewNamespace(a.cfg.Inspector.Consequences(x.Context(), forecast), forecast), nil
+	}
+	if err := forecast.Check(terms.IfPlan, terms.Accepted); err != nil {
 		return nil, err
 	}
-	create := a.cfg.Naming.CreateNamespace
-	if isAgreed {
-		create = a.cfg.Naming.ImportNamespace
+	if len(inherited) > 0 { // this comes first, so that the request can be repeated after an interruption
+		if err := a.startClean(x, n.ID); err != nil {
+			return nil, duringChange("clean the namespace", err)
+		}
+		forecast.Notes = append(forecast.Notes, phrase.New("namespace-cleaned",
+			"the permissions and the old contents that a deleted namespace had left under this ID are gone", "已删除的同 ID 命名空间留下的权限和旧内容已清除。"))
 	}
-	if err := create(x.Context(), cause(x, "create namespace"), n); err != nil {
+	if err := a.cfg.Naming.ImportNamespace(x.Context(), cause(x, "create namespace"), n); err != nil {
 		return nil, refuseNamespace("create the namespace", err)
-	}
-	if isAgreed {
-		forecast.Warnings = nil
 	}
 	if a.cfg.IsOpen(n.ID) {
 		forecast.Warnings = append(forecast.Warnings, phrase.New("namespace-open",
@@ -72,14 +88,41 @@ func (a *API) createNamespace(x *httpd.Exchange) (any, error) {
 	return list, nil
 }
 
-// checkNamespacePlan catches up, and checks the parameter ifPlan of a creation or a deletion.
-func (a *API) checkNamespacePlan(x *httpd.Exchange, id string, isDeletion bool) (auth.Forecast, error) {
-	ifPlan, err := opswire.IfPlan(x.Params())
-	if err == nil {
-		err = a.cfg.Naming.Sync(x.Context())
+// startClean removes what a deleted namespace has left behind.
+func (a *API) startClean(x *httpd.Exchange, id string) error {
+	if err := a.cfg.DropLeftOvers(x.Context(), cause(x, "start clean"), id); err != nil || a.cfg.Configs == nil {
+		return err
 	}
-	forecast := a.cfg.ForeseeNamespace(id, isDeletion)
-	return forecast, cmp.Or(err, confirm.CheckPlan(ifPlan, forecast.Plan))
+	return a.cfg.Configs.EraseOldContents(x.Context(), id, catalog.Author{User: x.User(), From: x.Client(), API: "operator"})
+}
+
+// foreseeNamespace catches up, and returns the forecast for a creation or a deletion.
+func (a *API) foreseeNamespace(x *httpd.Exchange, id string, isDeletion bool) (auth.Forecast, error) {
+	if err := a.cfg.Naming.Sync(x.Context()); err != nil {
+		return auth.Forecast{}, err
+	}
+	f := a.cfg.ForeseeNamespace(id, isDeletion)
+	_, isListed := a.cfg.Naming.NamespaceByID(id)
+	switch {
+	case isDeletion:
+	case isListed || id == registry.DefaultNamespace:
+		f = auth.Forecast{Plan: f.Plan} // the creation fails for another reason
+	case a.cfg.Configs != nil:
+		for _, o := range a.cfg.Configs.ObjectToNamespace(id) {
+			f.Objections = append(f.Objections, o)
+			f.Plan = confirm.PlanOf(f.Plan, o.Acceptance())
+		}
+	}
+	return f, nil
+}
+
+// previewNamespace returns the answer to a dry run.
+func (a *API) previewNamespace(shown opsv1.Consequences, f auth.Forecast) opsv1.Namespaces {
+	list := a.cfg.Inspector.Namespaces()
+	list.Notices = shown.Notices
+	list.Objections = opswire.Objections(f.Objections)
+	list.Plan = f.Plan
+	return list
 }
 
 // namespaceConsequences answers GET /rollcall/v1/consequences/namespace. Parameters: namespace, of.
@@ -88,19 +131,23 @@ func (a *API) namespaceConsequences(x *httpd.Exchange) (any, error) {
 	if id == "" || of != "create" && of != "delete" {
 		return nil, invalid("send namespace, and of=create or of=delete")
 	}
-	forecast, err := a.checkNamespacePlan(x, id, of == "delete")
-	_, isListed := a.cfg.Naming.NamespaceByID(id)
-	if isListed && of == "create" {
-		forecast = auth.Forecast{Plan: forecast.Plan} // the creation fails for another reason
-	}
+	forecast, err := a.foreseeNamespace(x, id, of == "delete")
 	if err != nil || of == "create" {
-		return a.cfg.Inspector.Consequences(x.Context(), forecast), err
+		return opswire.WithObjections(a.cfg.Inspector.Consequences(x.Context(), forecast), forecast), err
 	}
+	return a.consequencesOfDeletion(x, id, forecast)
+}
+
+func (a *API) consequencesOfDeletion(x *httpd.Exchange, id string, forecast auth.Forecast) (opsv1.Consequences, error) {
 	obstacles, err := a.obstaclesToDeletion(x, id)
 	if err != nil {
-		return nil, err
+		return opsv1.Consequences{}, err
 	}
 	forecast.Warnings = append(obstacles, forecast.Warnings...)
+	if a.cfg.Configs != nil && len(a.cfg.Configs.ObjectToNamespace(id)) > 0 {
+		forecast.Notes = append(forecast.Notes, phrase.New("history-stays", "the history of the deleted configurations will stay, with their contents",
+			"已删除配置的历史及其内容会保留。"))
+	}
 	answer := a.cfg.Inspector.Consequences(x.Context(), forecast)
 	clients, err := a.cfg.Inspector.ClientsOfNamespace(x.Context(), id)
 	answer.Notices, answer.Blocked = append(answer.Notices, clients...), len(obstacles) > 0
@@ -132,10 +179,15 @@ func (a *API) updateNamespace(x *httpd.Exchange) (any, error) {
 	return a.namespaces(x)
 }
 
-// deleteNamespace answers DELETE /rollcall/v1/namespaces/{id}.
+// deleteNamespace answers DELETE /rollcall/v1/namespaces/{id}. Parameters: the [opswire.Terms].
 func (a *API) deleteNamespace(x *httpd.Exchange) (any, error) {
 	id := x.PathValue("id")
-	if _, err := a.checkNamespacePlan(x, id, true); err != nil {
+	terms, err := opswire.ReadTerms(x.Params())
+	if err != nil {
+		return nil, err
+	}
+	forecast, err := a.foreseeNamespace(x, id, true)
+	if err = cmp.Or(err, forecast.Check(terms.IfPlan, terms.Accepted)); err != nil {
 		return nil, err
 	}
 	obstacles, err := a.obstaclesToDeletion(x, id)
@@ -148,6 +200,10 @@ func (a *API) deleteNamespace(x *httpd.Exchange) (any, error) {
 	}
 	if err != nil {
 		return nil, duringChange("delete the namespace", err)
+	}
+	if terms.IsDryRun {
+		shown, err := a.consequencesOfDeletion(x, id, forecast)
+		return a.previewNamespace(shown, forecast), err
 	}
 	if err := a.cfg.Naming.DeleteNamespace(x.Context(), cause(x, "delete namespace"), id); err != nil {
 		return nil, duringChange("delete the namespace", err)

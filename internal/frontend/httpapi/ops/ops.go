@@ -63,6 +63,8 @@ type Config struct {
 	KeepRevoked func(context.Context, command.Cause) (notes []string, err error)
 	// ForeseeNamespace is [auth.Accounts.ForeseeNamespace].
 	ForeseeNamespace func(id string, isDeletion bool) auth.Forecast
+	// DropLeftOvers is [auth.Accounts.DropLeftOvers].
+	DropLeftOvers func(ctx context.Context, cause command.Cause, namespace string) error
 	// IsOpen reports whether clients without a login may use a namespace although others must log in.
 	IsOpen func(namespace string) bool
 	// SiteNote, if set, describes the role of the site after a restore. It returns "" if there is nothing to say.

@@ -2,19 +2,20 @@ import { html, nothing } from '../lit/lit-html.js'
 import { anonymousSection } from '../anonymous.js'
 import { base, get, send } from '../api.js'
 import { rollcall } from '../commands.js'
-import { askToDelete, Inheritance } from '../consequences.js'
+import { askToConfirm } from '../confirm.js'
 import { changePassword } from '../frame.js'
 import { describeGrant, grantDialog, grantFields, grantsOf } from '../grants.js'
 import { t, when } from '../i18n.js'
-import { confirmChange, notices } from '../notices.js'
+import { confirmChange, consequences, notices } from '../notices.js'
 import { Poller } from '../poller.js'
 import { self } from '../session.js'
-import { ask, fault, mark, plain, show } from '../ui.js'
+import { ask, command, fault, mark, plain, show } from '../ui.js'
 
 // access is the page with users, roles, permissions, tokens and access keys.
 export default function access(_, update) {
   // No event says that a client has come or gone.
   const reader = new Poller(async () => {
+    if (!self.admin) return undefined // the role was taken meanwhile, and the audit trail would record each refusal
     const [users, permissions, tokens, keys, anonymous] = await Promise.all(['users', 'permissions', 'tokens', 'access-keys', 'anonymous'].map((path) => get(path)))
     return { ...users, ...permissions, ...tokens, ...keys, anonymous }
   }, update)
@@ -34,9 +35,10 @@ export default function access(_, update) {
     refresh: () => reader.now(),
     stop: () => reader.stop(),
     render() {
+      if (!self.admin) return html`<h1 tabindex="-1">${t('access')}</h1><p class="empty">${t('access.demoted')}</p>`
       const all = reader.answer
       return html`<div class="head"><h1 tabindex="-1">${t('access')}</h1><button class="primary" ?disabled=${!all} @click=${() => act(grantDialog(all))}>${t('grant')}</button></div>
-      ${fault(reader.error)}${all ? html`${anonymousSection(all.anonymous, (use) => lastUse(use, all.usesKnownSince), () => reader.now())}${users(all, act)}${permissions(all, act)}${tokens(all, act)}${keys(all, act)}` : nothing}`
+      ${fault(reader.error)}${all ? html`${anonymousSection(all.anonymous, (use, isRefused) => lastUse(use, all.usesKnownSince, isRefused), () => reader.now())}${users(all, act)}${permissions(all, act)}${tokens(all, act)}${keys(all, act)}${doubts(all)}` : nothing}`
     },
   }
 }
@@ -46,14 +48,23 @@ function section(title, create, onCreate, head, rows) {
     ${rows.length ? html`<table class="plain"><thead><tr>${head.map((h) => html`<th>${h}</th>`)}<td></td></tr></thead><tbody>${rows}</tbody></table>` : html`<p class="card muted">${t('none')}</p>`}</section>`
 }
 
-function removal(act, title, path, params, words, body) {
-  return () => act({ title, body, action: t('delete'), danger: true, command: () => rollcall(words), run: () => send('DELETE', path, params).then(withSites) })
-}
-
-// withdrawal is like removal, and first shows the consequences that the server names for query.
+// withdrawal returns a handler that asks before a deletion, with the consequences that the server names for query.
 function withdrawal(act, title, path, params, words, query, what) {
-  const run = (decision) => send('DELETE', path, { ...params, ...decision }).then(withSites)
-  return () => act({ title, what, subject: 'accounts', query, command: (decision) => rollcall(words, decision), run }, askToDelete)
+  return () => {
+    let credentials = '' // 'delete' if those that a leaving administrator has created are to go too
+    const choice = (review) => html`<label class="check"><input type="checkbox" name="credentials" @change=${(event) => {
+      credentials = event.target.checked ? 'delete' : ''
+      review()
+    }}> ${t('access.deleteCreated')}</label>`
+    act({
+      title, action: t('delete'), danger: true,
+      preview: async () => ({ credentials, ...await get('consequences/accounts', { ...query, credentials }) }),
+      ready: (shown) => shown.credentials === credentials,
+      body: (shown, _, review) => html`${what}${consequences(shown)}${shown.credentials || shown.needs === 'credentials' ? choice(review) : nothing}`,
+      command: (_, accept) => rollcall(words, { all: query.of === 'delete-role' && !query.user, credentials, accept }),
+      run: (_form, ifPlan, _shown, accept) => send('DELETE', path, { ...params, credentials, ifPlan }, { accept }).then(withSites),
+    }, askToConfirm)
+  }
 }
 
 const siteChecks = 10 // how often a revocation looks whether the followers have it
@@ -94,19 +105,14 @@ function users(all, act) {
   })
   const role = (u) => {
     let typed = ''
-    const inheritance = new Inheritance('accounts', (name) => ({ of: 'add-role', role: name, user: u.name }))
     const rights = () => typed === 'ROLE_ADMIN' ? html`<p><span class="badge accent">${t('admin')}</span></p>` : all.permissions.filter((p) => p.role === typed).map(describeGrant)
     act({
       title: t('role.title', { user: plain(u.name) }), action: t('role.add'),
       body: () => html`<label>${t('role')}<input name="role" required list="roles" @input=${(event) => { typed = event.target.value.trim() }}></label>
         <datalist id="roles">${[...new Set(['ROLE_ADMIN', ...all.users.flatMap((o) => o.roles), ...all.permissions.map((p) => p.role)])].map((r) => html`<option value=${r}></option>`)}</datalist>
-        ${inheritance.isShown(typed) ? inheritance.render(typed) : rights()}`,
-      review: () => inheritance.review(),
-      command: () => rollcall(['roles', 'add', typed || 'ROLE', u.name], { 'keep-permissions': inheritance.isShown(typed) }),
-      async run() {
-        const consent = await inheritance.consent(typed)
-        return consent ? send('POST', 'roles', consent, { user: u.name, role: typed }) : false
-      },
+        ${rights()}`,
+      command: (_, accept) => rollcall(['roles', 'add', typed || 'ROLE', u.name], { accept }),
+      run: (_, accept) => send('POST', 'roles', {}, { user: u.name, role: typed, accept }),
     })
   }
   return section(t('users'), t('user.create'), create, [t('user'), t('permissions'), t('roles')], all.users.map((u) => html`<tr><td>${plain(u.name)} ${u.source ? html`<span class="badge">${u.source.toUpperCase()}</span>` : nothing}</td>
@@ -127,14 +133,18 @@ function permissions(all, act) {
       for (const grant of grantsOf(form)) await send('POST', 'permissions', {}, { role: form.get('role'), ...grant })
     },
   })
-  return section(t('permissions'), t('permission.create'), create, [t('role'), t('right'), t('resource')], all.permissions.map((p) => html`<tr>
-    <td>${plain(p.role)}</td><td>${describeGrant(p)}</td><td><code>${plain(p.resource)}</code></td>
-    <td class="number"><button class="danger" @click=${withdrawal(act, t('permission.delete'), 'permissions', { ...p }, ['permissions', 'delete', p.role, p.action, p.resource], { of: 'delete-permission', ...p }, describeGrant(p))}>${t('delete')}</button></td></tr>`))
+  const held = new Set(['ROLE_ANONYMOUS', ...all.users.flatMap((u) => u.roles)])
+  const deleteRole = (role) => withdrawal(act, t('role.delete.title', { role: plain(role) }), 'roles', { role }, ['roles', 'delete', role], { of: 'delete-role', role })
+  const beginsRole = (p, i) => p.role !== all.permissions[i - 1]?.role && p.role !== 'ROLE_ADMIN'
+  return section(t('permissions'), t('permission.create'), create, [t('role'), t('right'), t('resource')], all.permissions.map((p, i) => html`<tr>
+    <td>${plain(p.role)} ${held.has(p.role) ? nothing : mark('warn', t('role.unheld'))}</td><td>${describeGrant(p)}</td><td><code>${plain(p.resource)}</code></td>
+    <td class="number"><button class="danger" @click=${withdrawal(act, t('permission.delete'), 'permissions', { ...p }, ['permissions', 'delete', p.role, p.action, p.resource], { of: 'delete-permission', ...p }, describeGrant(p))}>${t('delete')}</button>
+      ${beginsRole(p, i) ? html`<button class="danger" @click=${deleteRole(p.role)}>${t('role.delete')}</button>` : nothing}</td></tr>`))
 }
 
-// secret shows a secret that cannot be read again.
-function secret(title, ...lines) {
-  show(title, html`<p>${t('secret.why')}</p>${lines.map((line) => html`<pre tabindex="0">${line}</pre>`)}`)
+// secret shows secrets that cannot be read again, by their labels.
+function secret(title, values) {
+  show(title, html`<p>${t('secret.why')}</p>${Object.entries(values).map(([label, value]) => command(value, label))}`)
 }
 
 function tokens(all, act) {
@@ -145,44 +155,49 @@ function tokens(all, act) {
     command: (form) => rollcall(['tokens', 'add', form.get('name') || 'NAME'], { allow: grantsOf(form).map((g) => `${g.action} ${g.resource}`), ttl: form.get('ttl') }),
     async run(form) {
       const token = await send('POST', 'tokens', {}, [['name', form.get('name')], ['ttl', form.get('ttl')], ...grantsOf(form).map((g) => ['grant', `${g.action} ${g.resource}`])])
-      secret(t('token.created'), token.token)
+      secret(t('token.created'), { accessToken: token.token })
     },
   })
-  return section(t('tokens'), t('token.create'), create, [t('name'), t('right'), t('token.creator'), t('expires')], all.tokens.map((k) => html`<tr><td>${plain(k.name)}</td>
+  return section(t('tokens'), t('token.create'), create, [t('name'), t('right'), t('token.creator'), t('expires'), t('key.use')], all.tokens.map((k) => html`<tr><td>${plain(k.name)}</td>
     <td>${k.grants.map(describeGrant)}</td><td>${k.creator ? plain(k.creator) : t('token.creator.unknown')}</td><td>${!k.expires ? t('never') : k.expires > Date.now() ? when(k.expires) : html`${mark('bad', t('expired'))} ${when(k.expires)}`}</td>
-    <td class="number"><button class="danger" @click=${removal(act, t('token.delete', { name: plain(k.name) }), 'tokens', { name: k.name }, ['tokens', 'delete', k.name], () => k.grants.map(describeGrant))}>${t('delete')}</button></td></tr>`))
+    <td>${lastUse(k.use, all.usesKnownSince)}</td>
+    <td class="number"><button class="danger" @click=${withdrawal(act, t('token.delete', { name: plain(k.name) }), 'tokens', { name: k.name }, ['tokens', 'delete', k.name], { of: 'delete-token', name: k.name }, k.grants.map(describeGrant))}>${t('delete')}</button></td></tr>`))
 }
 
 function keys(all, act) {
   const create = () => act({
     title: t('key.create'), action: t('create'),
-    body: () => html`<label>${t('user')}<select name="user">${all.users.filter((u) => !u.source).map((u) => html`<option>${u.name}</option>`)}</select></label>`,
-    command: (form) => rollcall(['keys', 'add', form.get('user') ?? 'USER']),
+    body: () => html`<label>${t('user')}<select name="user" required><option value=""></option>${all.users.filter((u) => !u.source).map((u) => html`<option value=${u.name}>${u.name}</option>`)}</select></label>`,
+    command: (form) => rollcall(['keys', 'add', form.get('user') || 'USER']),
     async run(form) {
       const key = await send('POST', 'access-keys', {}, Object.fromEntries(form))
-      secret(t('key.created'), `accessKey: ${key.id}`, `secretKey: ${key.secret}`)
+      secret(t('key.created'), { accessKey: key.id, secretKey: key.secret })
     },
   })
-  const remove = async (k) => {
-    const now = await get('access-keys').then((list) => list.accessKeys.find((other) => other.id === k.id), () => undefined) // the page may be old
-    removal(act, t('key.delete', { key: plain(k.id) }), `access-keys/${encodeURIComponent(k.id)}`, {}, ['keys', 'delete', k.id], () => keyWarning(now?.use))()
-  }
+  const remove = (k) => withdrawal(act, t('key.delete', { key: plain(k.id) }), `access-keys/${encodeURIComponent(k.id)}`, {}, ['keys', 'delete', k.id],
+    { of: 'delete-key', id: k.id }, html`<p>${t('key.delete.final')}</p>`)
   const rows = all.accessKeys.map((k) => html`<tr><td><code>${plain(k.id)}</code></td><td>${plain(k.user)}</td><td>${lastUse(k.use, all.usesKnownSince)}</td>
-    <td class="number"><button class="danger" @click=${() => remove(k)}>${t('delete')}</button></td></tr>`)
-  const doubts = new Map(all.accessKeys.flatMap((k) => k.use?.notices ?? []).filter((n) => n.warning).map((n) => [n.text, { ...n, warning: false }]))
-  return html`${section(t('keys'), t('key.create'), create, [t('key'), t('user'), t('key.use')], rows)}${notices([...doubts.values()])}`
+    <td class="number"><button class="danger" @click=${remove(k)}>${t('delete')}</button></td></tr>`)
+  return section(t('keys'), t('key.create'), create, [t('key'), t('user'), t('key.use')], rows)
+}
+
+// doubts says why tokens and access keys may have clients that the tables lack.
+function doubts(all) {
+  const warnings = [...all.tokens, ...all.accessKeys].flatMap((k) => k.use?.notices ?? []).filter((n) => n.warning)
+  return notices([...new Map(warnings.map((n) => [n.text, { ...n, warning: false }])).values()])
 }
 
 /** @typedef {{ state: string, last?: number, clients?: { address: string, application?: string }[], total?: number, applications?: { name: string, clients: number }[], notices?: Notice[] }} KeyUse */
 /** @typedef {import('../notices.js').Notice} Notice */
 
 /**
- * Shows the last use of an access key.
+ * Shows the last use of a token, an access key or a namespace.
  * @param {KeyUse | undefined} use
  * @param {number} since the time since which uses are known
+ * @param {boolean} [isRefused] whether the clients have no access
  */
-function lastUse(use, since) {
-  if (use?.state === 'in-use') return html`${mark('ok', t('key.inUse'))} <span class="muted">${keyClients(use, 5)}</span>`
+function lastUse(use, since, isRefused) {
+  if (use?.state === 'in-use') return html`${isRefused ? mark('bad', t('anonymous.refused')) : mark('ok', t('key.inUse'))} <span class="muted">${keyClients(use, 5)}</span>`
   const last = use?.last ? t('key.last', { time: when(use.last) }) : ''
   if (use?.state === 'unused') return last || t('key.unused', { time: when(since) })
   return html`${mark('warn', t('key.unknown'))} <span class="muted">${last}</span>`
@@ -199,14 +214,4 @@ function keyClients(use, limit) {
   if (total <= named) return [...new Set(use.clients?.map((c) => c.application ? `${plain(c.application)} (${c.address})` : c.address))].join(', ')
   const counts = applications.slice(0, limit).map((a) => `${a.name ? plain(a.name) : t('key.unnamed')} (${a.clients})`).join(', ')
   return t(applications.length > limit ? 'key.more' : 'key.clients', { n: total, counts, more: applications.length - limit })
-}
-
-/**
- * Says what is known about the use of an access key before its deletion.
- * @param {KeyUse | undefined} use
- */
-function keyWarning(use) {
-  if (use?.state === 'unused') return html`<p>${use.last ? t('key.last', { time: when(use.last) }) : t('key.delete.unused')}</p>${notices(use.notices)}`
-  const text = use?.state === 'in-use' ? t('key.delete.inUse', { clients: keyClients(use, 20) }) : t('key.delete.unknown')
-  return html`<p class="banner warn" role="alert">${text}</p>${notices(use?.notices)}`
 }

@@ -1,12 +1,12 @@
 import { html, nothing } from '../lit/lit-html.js'
-import { readAbout } from '../about.js'
+import { chooseNamespace, namespace, readAbout } from '../about.js'
 import { get, send } from '../api.js'
 import { rollcall } from '../commands.js'
-import { askToDelete, Inheritance } from '../consequences.js'
+import { askToConfirm } from '../confirm.js'
 import { number, t } from '../i18n.js'
 import { Refresher } from '../live.js'
 import { namespaceBadge, placeOf } from '../namespace.js'
-import { notices } from '../notices.js'
+import { consequences, notices } from '../notices.js'
 import { link } from '../route.js'
 import { ask, fault, plain, say, show } from '../ui.js'
 
@@ -45,39 +45,63 @@ export default function namespaces(_, update) {
 
 function edit(n, set) {
   let id = ''
-  const inheritance = new Inheritance('namespace', (namespace) => ({ of: 'create', namespace }))
+  let shown // what a new namespace with this ID would inherit
+  let startClean = false
+  const review = async () => {
+    const asked = id
+    const preview = await get('consequences/namespace', { of: 'create', namespace: asked })
+    if (asked === id) shown = preview
+  }
+  const rename = (event) => {
+    id = event.target.value
+    shown = undefined
+    startClean = false
+  }
+  const inheritance = () => html`${consequences(shown)}${shown.objections ? html`
+    <label class="check"><input type="checkbox" name="startClean" @input=${(event) => { startClean = event.target.checked }}> ${t('namespace.clean')}</label>
+    ${startClean ? html`<p class="banner warn" role="alert">${t('namespace.clean.why')}</p>${notices(shown.objections)}` : nothing}` : nothing}`
   ask({
     title: n ? t('namespace.change', { name: plain(n.name) }) : t('namespace.create'),
     place: n && placeOf({ namespace: n.id }),
     action: t(n ? 'save' : 'create'),
     body: () => html`
-      ${n ? nothing : html`<label>${t('id')}<input name="id" pattern="[A-Za-z0-9_\\-]{1,64}" title=${t('namespace.id.rule')} placeholder=${t('namespace.id')} @input=${(event) => { id = event.target.value }}><small>${t('namespace.id.rule')}</small></label>`}
+      ${n ? nothing : html`<label>${t('id')}<input name="id" pattern="[A-Za-z0-9_\\-]{1,64}" title=${t('namespace.id.rule')} placeholder=${t('namespace.id')} @input=${rename}><small>${t('namespace.id.rule')}</small></label>`}
       <label>${t('name')}<input name="name" required value=${n?.name ?? ''}></label>
-      <label>${t('description')}<input name="description" value=${n?.description ?? ''}></label>${inheritance.render(id)}`,
-    review: () => inheritance.review(),
-    command: (form) => rollcall(['namespaces', n ? 'rename' : 'add', n?.id ?? (form.get('id') || 'ID')],
-      { name: form.get('name'), description: form.get('description') === n?.description ? '' : form.get('description'), 'keep-permissions': inheritance.isShown(id) }),
-    async run(form) {
-      const consent = id ? await inheritance.consent(id) : {}
-      if (!consent) return false
-      const answer = await (n ? send('PUT', `namespaces/${encodeURIComponent(n.id)}`, {}, Object.fromEntries(form)) : send('POST', 'namespaces', consent, Object.fromEntries(form)))
+      <label>${t('description')}<input name="description" value=${n?.description ?? ''}></label>${shown ? inheritance() : nothing}`,
+    review,
+    objections: () => startClean ? [] : shown?.objections ?? [],
+    command: (form, accept) => rollcall(['namespaces', n ? 'rename' : 'add', n?.id ?? (form.get('id') || 'ID')],
+      { name: form.get('name'), description: form.get('description') === n?.description ? '' : form.get('description'), 'start-clean': startClean, accept }),
+    async run(form, accept) {
+      if (id && !shown) {
+        await review()
+        if (!shown || shown.notices.length) return false
+      }
+      const fields = { name: form.get('name'), description: form.get('description') }
+      const answer = await (n ? send('PUT', `namespaces/${encodeURIComponent(n.id)}`, {}, fields) : send('POST', 'namespaces', { id, startClean, ifPlan: shown?.plan }, { ...fields, accept }))
       set(answer)
       say(t('saved'))
-      if (answer.notices) show(t('namespace.access'), notices(answer.notices))
+      const news = answer.notices?.filter((notice) => notice.warning && !shown?.notices.some((seen) => seen.text === notice.text))
+      if (news?.length) show(t('namespace.access'), notices(news))
       return true
     },
   })
 }
 
 function remove(n, set) {
-  askToDelete({
+  askToConfirm({
     title: t('namespace.delete', { name: plain(n.name) }),
     place: placeOf({ namespace: n.id }),
-    subject: 'namespace',
-    query: { of: 'delete', namespace: n.id },
+    action: t('delete'),
+    danger: true,
+    preview: () => get('consequences/namespace', { of: 'delete', namespace: n.id }),
+    ready: (shown) => !shown.blocked,
+    body: consequences,
     command: () => rollcall(['namespaces', 'delete', n.id]),
-    async run(params) {
-      set(await send('DELETE', `namespaces/${encodeURIComponent(n.id)}`, params))
+    async run(_, ifPlan) {
+      const answer = await send('DELETE', `namespaces/${encodeURIComponent(n.id)}`, { ifPlan })
+      if (namespace === n.id) chooseNamespace('*')
+      set(answer)
       say(t('deleted'))
     },
   })
