@@ -140,7 +140,10 @@ func (c *Consent) wayOut(open []confirm.Objection) []string {
 	before := slices.DeleteFunc(slices.Clone(args[:end]), func(arg string) bool { return arg == "--dry-run" })
 	// The log of a pipeline must not get a password, and a pasted command must not get another line.
 	masks := secretmask.New()
-	if slices.ContainsFunc(args, func(arg string) bool { return masks.HasSecret(arg) || table.Printable(arg) != arg }) {
+	isUnsafe := func(arg string) bool { // an acceptance has no secret, even if it names token:ci
+		return table.Printable(arg) != arg || masks.HasSecret(arg) && !slices.Contains(c.accepted, arg)
+	}
+	if slices.ContainsFunc(args, isUnsafe) {
 		return []string{"To accept that, repeat the command with:", "  " + cmdline.Join(flags...)}
 	}
 	return []string{"To accept that, run:", "  rollcall " + cmdline.Join(slices.Concat(before, flags, args[end:])...)}
