@@ -74,6 +74,9 @@ type accountCluster struct {
 	log *state.Log
 }
 
+// CheckCommand implements auth.Cluster.
+func (c accountCluster) CheckCommand(name string) error { return c.log.CheckCommand(name) }
+
 // LeaderTerm implements auth.Cluster.
 func (c accountCluster) LeaderTerm() uint64 { return c.log.LeaderTerm() }
 

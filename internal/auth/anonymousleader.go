@@ -28,6 +28,8 @@ const (
 // Cluster is the cluster of a member.
 type Cluster interface {
 	members.Cluster
+	// CheckCommand returns an error if a member does not know the command with that name.
+	CheckCommand(name string) error
 	// LeaderTerm returns the term in which this member leads, or 0.
 	LeaderTerm() uint64
 	// ProposeInTerm is like [Log.Propose], but stores the command only while this member leads in term.

@@ -54,6 +54,8 @@ func (m *teamMember) Propose(ctx context.Context, data []byte) (any, error) {
 	return directLog{m.team.dir}.Propose(ctx, data)
 }
 
+func (*teamMember) CheckCommand(string) error { return nil }
+
 func (m *teamMember) ProposeInTerm(ctx context.Context, term uint64, data []byte) (any, error) {
 	m.beforeCommand()
 	if term != m.team.term {

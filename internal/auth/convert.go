@@ -31,9 +31,9 @@ func (*Convert) apply(d *Directory) error {
 	return nil
 }
 
-// convert proposes [Convert] if it is due. The log refuses it while a member runs v1.4, and a later call tries again.
+// convert proposes [Convert] if it is due, and no member runs v1.4. After an error, a later call tries again.
 func (a *Accounts) convert(ctx context.Context) {
-	if !a.hasConverted() && !a.Empty() {
+	if !a.hasConverted() && !a.Empty() && (a.cluster == nil || a.cluster.CheckCommand(logCommands.NameOf(&Convert{})) == nil) {
 		_ = a.commit(ctx, command.Cause{Kind: command.CauseStart, Op: "convert accounts"}, &Convert{})
 	}
 }

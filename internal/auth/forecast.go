@@ -35,9 +35,12 @@ func (f Forecast) seal(facts ...any) Forecast {
 	return f
 }
 
+// acceptances returns the objections as facts of a plan. It leaves out unknown clients, which come and go without anybody's doing.
 func acceptances(found []confirm.Objection) (list []string) {
 	for _, o := range found {
-		list = append(list, o.Acceptance())
+		if o.Kind != confirm.UnknownClients {
+			list = append(list, o.Acceptance())
+		}
 	}
 	return list
 }
