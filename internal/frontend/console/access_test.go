@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/server"
 	"github.com/rollcall-registry/rollcall/servertest"
 )
 
@@ -147,10 +148,13 @@ func testClosing(t *testing.T, chromium context.Context) {
 	p.see("#anonymous tr .mark.bad", "Refused")
 }
 
-// newAdministrator starts a cluster with accounts, and logs in at the page Access control.
+// newAdministrator starts a server with accounts, and logs in at the page Access control.
 func newAdministrator(t *testing.T, chromium context.Context) (*fleet, *tab) {
-	f := &fleet{t: t, host: servertest.OwnHost(), tokens: map[string]string{}}
-	f.startMembers()
+	f := &fleet{t: t, tokens: map[string]string{}}
+	f.members = append(f.members, servertest.New(t, servertest.WithOwnHost(), func(c *server.Config) {
+		c.Auth.Enabled = true
+		c.Auth.AdminPassword = password
+	}))
 	f.addAccounts()
 	p := newTab(t, chromium, f.url(), "status of 400", "status of 403", "status of 409", "status of 503")
 	p.login("nacos")
