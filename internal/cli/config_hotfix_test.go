@@ -2,6 +2,7 @@ package cli
 
 import (
 	"archive/zip"
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"testing"
@@ -123,4 +124,25 @@ func TestRefusalNamesEverythingAtOnce(t *testing.T) {
 	w.run("config import @e", exitFailed, "b.yaml:2:1:", "--accept 'dump-in-folder G/nacos.sql' --accept 'existing G/a.yaml@2' "+
 		"--accept 'hotfix G/a.yaml@2' --accept 'syntax G/b.yaml'", "--skip-existing")
 	w.run("config get G/b.yaml", exitFailed)
+}
+
+func TestChangeTakesThePlanOfItsDryRun(t *testing.T) {
+	t.Parallel()
+	for _, line := range []string{"config publish a.yaml @git/DEFAULT_GROUP/a.yaml", "config apply @git", "config set-key a.yaml a=3", "config delete a.yaml"} {
+		w := newWorkplace(t)
+		w.write("git/DEFAULT_GROUP/a.yaml", "a: 3\n")
+		confirmation := func() string {
+			var preview struct{ Plan string }
+			if err := json.Unmarshal([]byte(w.run(line+" --dry-run --json", exitDiffers).stdout), &preview); err != nil {
+				t.Fatal(err)
+			}
+			return line + " --if-plan=" + preview.Plan
+		}
+		w.pipe("a: 1\n", "config publish a.yaml", exitOK)
+		outdated := confirmation()
+		w.pipe("a: 2\n", "config publish a.yaml", exitOK)
+		w.run(outdated, exitFailed, "the preview is outdated")
+		w.run(line+" --if-plan=", exitUsage)
+		w.run(confirmation(), exitOK)
+	}
 }

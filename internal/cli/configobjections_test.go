@@ -2,10 +2,13 @@ package cli
 
 import (
 	"fmt"
+	"net"
 	"strings"
 	"testing"
 
 	"github.com/rollcall-registry/rollcall/internal/confirm"
+	"github.com/rollcall-registry/rollcall/servertest"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // configDump returns a dump with n configurations that has broken off.
@@ -70,6 +73,21 @@ func undoObjections() []objectionCase {
 			p, args, another := begin(w)
 			w.listenAs("prod")
 			return p, args, another
+		}},
+		{confirm.UnknownListeners, func(t *testing.T) (Process, []string, func()) {
+			members := servertest.NewCluster(t, 3)
+			w := &workplace{t: t, server: members[0], environ: []string{"ROLLCALL_SERVER=" + members[0].URL()}}
+			address := members[2].Addr()
+			members[2].Stop(t)
+			silent, err := net.Listen("tcp", address) // so the member is not known to be down
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { silent.Close() })
+			waittest.Until(t, "the others have a leader", func() bool {
+				return run(t, Process{Environ: w.environ, Stdin: strings.NewReader("1")}, "config", "publish", "first").code == exitOK
+			})
+			return begin(w)
 		}},
 	}
 }

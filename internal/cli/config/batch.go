@@ -167,7 +167,7 @@ func (s *session) finishAll(ctx context.Context, f *changeFlags, outcomes []opsv
 		delivery
 	}{ConfigOutcomes: opsv1.ConfigOutcomes{Outcomes: append([]opsv1.ConfigOutcome{}, outcomes...), Counts: map[string]int{}, DryRun: f.dryRun, LeftOut: leftOut}}
 	if f.dryRun {
-		result.Objections = wireObjections(s.previewed)
+		result.Plan, result.Objections = s.plan, wireObjections(s.previewed)
 	}
 	var text strings.Builder
 	var awaited []opsv1.ConfigOutcome

@@ -80,6 +80,7 @@ type session struct {
 	// previewed all those of its dry run.
 	consent          *remote.Consent
 	found, previewed []confirm.Objection
+	plan             string // of the dry run
 
 	warnedTruncated bool     // see [session.warnTruncated]
 	saidExcuses     []excuse // by the latest step of a rollout

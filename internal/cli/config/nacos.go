@@ -137,8 +137,8 @@ func findLines(content string, match func(line string) bool) (found []opsv1.Conf
 
 // checkNacosFlags refuses what Nacos cannot do.
 func (s *session) checkNacosFlags(f *changeFlags, d *draft) error {
-	if f.wait || d != nil && (d.Gray != nil || d.IfVersion != nil) {
-		return fmt.Errorf("%s is Nacos; --wait, --gray and --if-version need Rollcall, so nothing was changed", s.Server())
+	if f.wait || f.ifPlan != "" || d != nil && (d.Gray != nil || d.IfVersion != nil) {
+		return fmt.Errorf("%s is Nacos; --if-plan, --wait, --gray and --if-version need Rollcall, so nothing was changed", s.Server())
 	}
 	if f.message != "" && !f.dryRun {
 		s.note("note: Nacos does not store the message")

@@ -27,6 +27,9 @@ func (s *session) rollbackToTime(ctx context.Context, f *changeFlags, to string,
 		s.Namespace = key.Namespace
 	}
 	query := remote.Query("namespace", s.NamespaceID(), "group", key.Group, "dataId", key.DataID, "to", to, "message", f.message)
+	if f.ifPlan != "" {
+		query.Set("ifPlan", f.ifPlan)
+	}
 	result := &struct {
 		opsv1.ConfigRollback
 		delivery

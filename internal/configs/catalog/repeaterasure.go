@@ -124,6 +124,11 @@ func (c *Config) without(lost []*Version, own *Config) *Config {
 // withFreeIDs returns a configuration of another catalog with IDs that s does not use. It has the same ones unless
 // the two catalogs have given an ID to different versions, as they do after a restore.
 func (s *state) withFreeIDs(c *Config) *Config {
+	if b := c.bases(); b.Taken > 0 { // followers compare everything after a restore, so they need none of these IDs
+		b.IDs, b.Taken = nil, 0
+		c = c.clone()
+		c.Bases = &b
+	}
 	if !slices.ContainsFunc(c.Versions, func(v *Version) bool { return s.byID[v.ID] != nil || s.byID[v.ConfigID] != nil }) {
 		for _, v := range c.Versions {
 			s.lastID = max(s.lastID, v.ID, v.ConfigID)
