@@ -59,7 +59,7 @@ func testAcceptProposal(t *testing.T, chromium context.Context) {
 	put(t, s, "o.yaml", "ttl: 30")
 	put(t, s, "o.yaml", "ttl: 30", "namespace=review")
 	put(t, s, "o.yaml", "ttl: 60", "namespace=review")
-	p := newTab(t, chromium, s.URL()+"/#/compare?from=review&to=public", "status of 409")
+	p := newTab(t, chromium, s.URL()+"/#/compare?from=review&to=public", "status of 409", "status of 422")
 	p.see("#compare", "Different")
 	p.click("#compare tbody input", "")
 	p.click("main button:enabled", "Copy to public")
@@ -67,12 +67,24 @@ func testAcceptProposal(t *testing.T, chromium context.Context) {
 	put(t, s, "o.yaml", "ttl: 0", "namespace=review")
 	put(t, s, "o.yaml", "ttl: 31")
 	p.click("dialog footer button", "Copy")
-	p.see("dialog fieldset .fault", "would undo")
+	p.see("dialog .objections", "would undo")
 	expectContent(t, s, "dataId=o.yaml", "ttl: 31")
 	p.click("dialog input[name=accept]", "")
 	p.see("dialog .preview", "1 changed")
 	p.confirm("Copy")
 	expectContent(t, s, "dataId=o.yaml", "ttl: 60")
+
+	// A publish has the same box for its objection.
+	p.open("#/config/public/DEFAULT_GROUP/o.yaml")
+	p.edit("ttl: 60", "ttl: : 60")
+	p.see(".editor .status", "line 1")
+	p.review()
+	p.click("dialog footer button", "Publish")
+	p.see("dialog .objections", "invalid YAML")
+	expectContent(t, s, "dataId=o.yaml", "ttl: 60")
+	p.click("dialog input[name=accept]", "")
+	p.confirm("Publish")
+	expectContent(t, s, "dataId=o.yaml", "ttl: : 60")
 }
 
 // export confirms the export dialog, and returns the files in each archive that the page saves.

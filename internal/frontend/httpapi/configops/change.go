@@ -161,6 +161,9 @@ func (a *API) explain(x *httpd.Exchange, err error) error {
 	} else if objected, ok := errors.AsType[*configs.ObjectedError](err); ok && objected.Syntax != nil {
 		mistake = objected.Syntax
 		r.Status = 422
+		if len(objected.List) == 1 { // editors show it beside the line
+			r.Body.Error = objected.List[0].Why.Text
+		}
 	}
 	if mistake != nil {
 		r.Body.Config.Syntax = true
