@@ -198,6 +198,8 @@ func TestHotfixes(t *testing.T) {
 		{"a key that was carried before", "dev:a=1 dev>prod dev:a=2,b=1 dev>prod/b dev:a=2,b=2", "dev>prod", ""},
 		{"a hotfix of a carried key", "prod:a=1 dev:a=2,b=1 dev>prod/b prod:a=1,b=99", "dev>prod", "has changed b"},
 		{"a hotfix beside a carried key", "dev:a=1 dev>prod prod:a=99 dev:a=1,b=1 dev>prod/b", "dev>prod", "has changed a"},
+		{"a hotfix beside a corrected key", "dev:a=1 dev>prod prod:a=99 dev:a=1,b=bad dev>prod/b prod< dev:a=1,b=2", "dev>prod", "ann has changed a"},
+		{"a carried key that was corrected", "prod:a=1 dev:a=2,b=bad dev>prod/b prod< dev:a=2,b=2", "dev>prod/b", ""},
 		{"a carried key that was deleted", "prod:a=1 dev:a=2,b=1 dev>prod/b prod:a=1", "dev>prod/b", "has changed b"},
 		{"a hotfix in both", "dev:a=1,b=1 dev>prod dev:a=1,b=2 prod:a=99,b=1 dev:a=99,b=2", "dev>prod", ""},
 		{"a hotfix that the source has had since", "dev:a=1 dev>prod prod:a=99 dev:a=99 dev:a=2", "dev>prod", ""},

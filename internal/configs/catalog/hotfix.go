@@ -195,11 +195,11 @@ func (c *comparison) hotfix() *Hotfix {
 		found.By = c.author(nil)
 		return found
 	}
+	if found.RolledBack != nil && c.dropCorrected(changed, c.keysOf(found.RolledBack), next) {
+		found.RolledBack = nil
+	}
 	var lost []string
 	for id, was := range changed {
-		if found.RolledBack != nil && next[id].Sum != was.Sum {
-			return nil
-		}
 		if next[id].Sum != c.now[id].Sum {
 			lost = append(lost, id)
 			found.Keys = append(found.Keys, max(c.now[id].Name, was.Name)) // one of them may be empty
@@ -261,6 +261,19 @@ func (c *comparison) changedKeys() (changed Keys, ok bool) {
 		compare(c.keysOf(b.version), func(id string) bool { return slices.Contains(b.keys, keySum(id)) })
 	}
 	return changed, true
+}
+
+// dropCorrected reports whether next alters one of the keys that the rollback of bad has undone, and then removes all of
+// them from changed. Others remain if bad has carried only some keys.
+func (c *comparison) dropCorrected(changed, bad, next Keys) bool {
+	isUndone := func(id string, _ KeyValue) bool { return bad[id].Sum != c.now[id].Sum }
+	for id, was := range changed {
+		if bad != nil && isUndone(id, was) && next[id].Sum != bad[id].Sum {
+			maps.DeleteFunc(changed, isUndone)
+			return true
+		}
+	}
+	return false
 }
 
 // rolledBack returns the base if only rollbacks have changed the content since, and otherwise nil.
