@@ -14,7 +14,7 @@ export class Edit {
   host = Object.assign(document.createElement('div'), { className: 'code' })
   /** @type {Version | undefined} The version that clients get now. */
   latest
-  /** @type {{ line?: number, message: string } | undefined} */
+  /** @type {{ line?: number, message: string, objections?: Failure['objections'] } | undefined} */
   problem
   /** @type {import('./editor.js').Editor | undefined} */
   editor
@@ -202,7 +202,7 @@ export class Edit {
 
   /** @param {Failure} [failure] */
   showProblem(failure) {
-    this.problem = failure?.config?.syntax ? { line: failure.config.line, message: failure.message } : undefined
+    this.problem = failure?.config?.syntax ? { line: failure.config.line, message: failure.message, objections: failure.objections } : undefined
     this.editor?.mark(this.problem)
     this.#update()
   }

@@ -101,6 +101,7 @@ export function publish(edit, shown) {
       watch.stop()
     },
     review,
+    objections: () => edit.problem?.objections ?? [],
     body: (/** @type {() => void} */ draw) => html`
       ${before && before.version > edit.draft.base.version ? html`<p class="banner warn">${t('conflict.publish', { user: authorOf(before), version: before.version })}</p>` : nothing}
       ${watch.meanwhile()}
