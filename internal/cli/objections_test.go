@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -84,5 +85,20 @@ func TestWayOutAcceptsOnlyWhatItNamed(t *testing.T) {
 				t.Errorf("%q: got %+v", second, got)
 			}
 		})
+	}
+}
+
+func TestEveryKindOfObjectionIsTriedAndDescribed(t *testing.T) {
+	t.Parallel()
+	for _, kind := range confirm.Kinds() {
+		// A credential in use stops no script, so no command is printed. TestKeysDeleteAsksOnATerminal has it.
+		if !slices.ContainsFunc(objectionCases(), func(c objectionCase) bool { return c.kind == kind }) && kind != confirm.CredentialInUse {
+			t.Errorf("objectionCases lacks the kind %s", kind)
+		}
+		for _, page := range []string{"../../docs/cli.md", "../../docs/zh-CN/cli.md"} {
+			if text, err := os.ReadFile(page); err != nil || !strings.Contains(string(text), "\n| `"+string(kind)+"` |") {
+				t.Errorf("%s has no row for the kind %s: %v", page, kind, err)
+			}
+		}
 	}
 }
