@@ -45,6 +45,8 @@ func TestWhichPagesMoveToHTTPS(t *testing.T) {
 		{"a container at localhost", "192.0.2.2", "localhost:8848" + direct, true, false},
 		{"a container at a loopback address", "192.0.2.2", "[::1]:8848" + direct, true, false},
 		{"another port", "192.0.2.2", "nacos.example" + direct, true, false},
+		{"the server's own machine", "192.0.2.1", "192.0.2.1:8848" + direct, true, true},
+		{"the address of a proxy", "192.0.2.2", "192.0.2.2:8848" + direct, true, false},
 		{"a listed proxy", "192.0.2.9", "nacos.example:8848" + direct, true, false},
 		{"a proxy that drops Connection", "192.0.2.2", "nacos.example:8848", true, false},
 		{"a proxy that names its client", "192.0.2.2", "nacos.example:8848" + direct + "|X-Forwarded-For: 192.0.2.3", true, false},

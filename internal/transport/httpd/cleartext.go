@@ -23,10 +23,14 @@ func (x *Exchange) IsDirectClearText() bool {
 	if slices.ContainsFunc(forwarding, func(name string) bool { return x.head.get(name) != nil }) {
 		return false
 	}
-	// A container's port that is published on loopback has another peer.
-	if address, _ := netip.ParseAddr(from.hostName()); address.IsLoopback() || isLocalhost(from.hostName()) {
+	local := socket.AddrPort(x.conn.nc.LocalAddr())
+	address, _ := netip.ParseAddr(from.hostName())
+	switch {
+	case address.IsLoopback(), isLocalhost(from.hostName()): // a container's port that is published there has another peer
+		return false
+	case address == peer && address != local.Addr(): // the browser has addressed the machine that forwards its request
 		return false
 	}
 	port := cmp.Or((&url.URL{Host: from.host}).Port(), "80")
-	return port == strconv.Itoa(int(socket.AddrPort(x.conn.nc.LocalAddr()).Port()))
+	return port == strconv.Itoa(int(local.Port()))
 }
