@@ -5,10 +5,12 @@ package console_test
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/rollcall-registry/rollcall/server"
 	"github.com/rollcall-registry/rollcall/servertest"
+	"github.com/rollcall-registry/rollcall/test/waittest"
 )
 
 // expectUncut checks that the first element of a selector shows all of its text within its container.
@@ -49,6 +51,22 @@ func testFirstHour(t *testing.T, p *speaker) {
 	p.fill("dialog input[name=service]", "支付 服务")
 	p.click("dialog footer button:last-child", "")
 	p.see("dialog .fault", p.of("must not have blanks", "不能包含空格"))
+}
+
+func testEndedSilence(t *testing.T, p *speaker) {
+	const card = "main > .problems > li"
+	post(t, p.s, "POST", "/nacos/v1/ns/instance", "serviceName=orders", "ip=10.0.0.1", "port=80",
+		`metadata={"preserved.heart.beat.interval":"500","preserved.heart.beat.timeout":"2000","preserved.ip.delete.timeout":"2500"}`)
+	waittest.Until(t, "a caller misses the service", func() bool {
+		post(t, p.s, "GET", "/nacos/v1/ns/instance/list?app=checkout&serviceName=orders")
+		_, problems := fetch(t, p.s.URL()+"/rollcall/v1/problems", "*/*")
+		return strings.Contains(problems, "service-down")
+	})
+	post(t, p.s, "POST", "/rollcall/v1/silences", "application=orders", "for=1h", "reason=moving")
+	p.see(card, p.of("Silenced until", "已静默至"))
+	register(t, p.s, "orders", "10.0.0.2:80")
+	post(t, p.s, "DELETE", "/rollcall/v1/silences/1")
+	p.see(card, p.label("problems.silence.ended"))
 }
 
 func testServiceDetails(t *testing.T, p *speaker) {

@@ -55,6 +55,7 @@ func TestMessages(t *testing.T) {
 		"details of services":     testServiceDetails,
 		"details of versions":     testVersionDetails,
 		"rows of an undo":         testUndoRows,
+		"ended silence":           testEndedSilence,
 		"first hour":              testFirstHour,
 	} {
 		for _, language := range []string{"en", "zh"} {
