@@ -106,6 +106,7 @@ func testServiceDetails(t *testing.T, p *speaker) {
 	p.act("disable")
 	p.submit()
 	p.see("#messages button", p.label("undo"))
+	p.see("#instances td.health", p.label("disabled"))
 	p.expectUncut("#messages button", "p")
 	p.expectUncut("#instances .health .mark:last-of-type", "td")
 	p.size(1280, 900, "light")
