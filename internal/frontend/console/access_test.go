@@ -156,7 +156,7 @@ func newAdministrator(t *testing.T, chromium context.Context) (*fleet, *tab) {
 		c.Auth.AdminPassword = password
 	}))
 	f.addAccounts()
-	p := newTab(t, chromium, f.url(), "status of 400", "status of 403", "status of 409", "status of 503")
+	p := newTab(t, chromium, f.url(), "status of 400", "status of 403", "status of 409", "ERR_INCOMPLETE_CHUNKED_ENCODING") // a demotion ends the events
 	p.login("nacos")
 	p.open("#/access")
 	return f, p
@@ -220,7 +220,7 @@ func testStartClean(t *testing.T, chromium context.Context) {
 	f, p := newAdministrator(t, chromium)
 	f.operate("POST", "/namespaces", "id=stage")
 	f.operate("POST", "/permissions", "role=finance", "action=r", "resource=stage:*:*")
-	f.publish("stage", "db.properties", "password=hush")
+	f.send("nacos", "PUT", "/rollcall/v1/config", "password=hush", "namespace=stage", "dataId=db.properties")
 	f.operate("DELETE", "/config", "namespace=stage", "dataId=db.properties")
 	p.open("#/configs?namespace=stage")
 	p.see(".switcher", "stage")
