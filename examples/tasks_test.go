@@ -142,6 +142,12 @@ func tasks(webhook string) map[string]task {
 			replace: []string{"unsilence 3", "unsilence 1"},
 			skip:    []string{"problems resolve"}, // a problem takes minutes to open
 		},
+		"secrets.md": {
+			setup: running + "rollcall namespaces add prod\nopenssl rand -hex 16 | rollcall users add shop --new-password-file -\nrollcall roles add shop shop\n" +
+				"printf 'db:\\n  password: hunter2\\n' | rollcall config publish -n prod shop.yaml\nprintf 'a new password' > new-password\n",
+			replace: []string{"--value-file -", "--value-file new-password"},
+			needs:   "openssl",
+		},
 		"security.md": {
 			setup: "head -c 48 /dev/urandom | base64 > nacos-key; printf 'a password of alice' > password\n",
 			replace: []string{

@@ -72,6 +72,7 @@ func newDomains(cfg Config, clock *health.Clock, clustered bool) domains {
 	d.table = state.Table{
 		{Section: "sites", Prefix: sites.CommandPrefix, Commands: sites.CommandNames(), Secret: true, FSM: d.siteState},
 		{Section: "accounts", Prefix: auth.CommandPrefix, Commands: auth.CommandNames(), Secret: true, FSM: accounts},
+		{Section: "sealing-keys", Prefix: configs.KeyringPrefix, Commands: []string{configs.AddKeysCommand}, Secret: true, FSM: d.configState.Keyring()},
 		{Section: "configs", Prefix: catalog.CommandPrefix, Commands: catalog.CommandNames(), EmptyBackup: catalog.EmptyBackup, FSM: d.configState},
 		{Section: "notify", Prefix: notify.CommandPrefix, Commands: notify.CommandNames(), Bookkeeping: true, FSM: d.notifyState},
 		{Section: "settings", Prefix: activesettings.CommandPrefix, Commands: activesettings.CommandNames(), Secret: true, Bookkeeping: true, FSM: d.inForce.State},
@@ -98,6 +99,12 @@ var (
 
 // A restore keeps the later deletions.
 var _ state.AdaptingFSM = (*deleted.State)(nil)
+
+// A restore only adds sealing keys.
+var (
+	_ state.AdaptingFSM = (*configs.Keyring)(nil)
+	_ state.PausingFSM  = (*configs.Keyring)(nil)
+)
 
 // Members compare the registry without revisions and health.
 var _ state.ComparableFSM = (*replica.State)(nil)

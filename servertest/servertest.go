@@ -6,6 +6,7 @@ package servertest
 import (
 	"context"
 	"fmt"
+	"io"
 	"log/slog"
 	"math/rand/v2"
 	"net"
@@ -55,6 +56,14 @@ func New(t testing.TB, options ...Option) *Server {
 	return s
 }
 
+// Logged returns a test whose servers write their logs to w, with all levels. w must be safe for concurrent use.
+func Logged(t testing.TB, w io.Writer) testing.TB { return logged{t, w} }
+
+type logged struct {
+	testing.TB
+	log io.Writer
+}
+
 // start runs a server until ctx or the test ends. It calls onFailure if the server ends with an error.
 func start(ctx context.Context, t testing.TB, onFailure func(), options []Option) *Server {
 	t.Helper()
@@ -72,7 +81,11 @@ func start(ctx context.Context, t testing.TB, onFailure func(), options []Option
 	for _, option := range options {
 		option(&cfg)
 	}
-	srv, err := server.New(cfg, slog.New(slog.DiscardHandler))
+	handler := slog.DiscardHandler
+	if l, ok := t.(logged); ok {
+		handler = slog.NewTextHandler(l.log, &slog.HandlerOptions{Level: slog.LevelDebug})
+	}
+	srv, err := server.New(cfg, slog.New(handler))
 	if err != nil {
 		t.Fatalf("make a server: %v", err)
 	}

@@ -51,6 +51,8 @@ type ContentEdit struct {
 	Key string `json:"key"`
 	// Value is the text for "set" and "add". The server adds the quotes or escapes that Spring needs.
 	Value *string `json:"value,omitempty"`
+	// Seal stores the value as SEALED(…), which only applications with the permission secret/ get opened.
+	Seal bool `json:"seal,omitempty"`
 }
 
 // ContentSource is the configuration from which keys are copied. Omitted parts of its name default to those of the target.

@@ -13,6 +13,8 @@ type ConfigErasure struct {
 	// TotalDuplicates counts all of them.
 	Duplicates      []ConfigDuplicate `json:"duplicates,omitempty"`
 	TotalDuplicates int               `json:"totalDuplicates,omitempty"`
+	// Remains names the servers whose files may still have the contents. A dry run leaves it out.
+	Remains []ContentRemains `json:"remains,omitempty"`
 	// Sites names the primary if this site is a follower. It keeps its copies, possibly under other version numbers.
 	// Followers repeat the erasures of their primary.
 	Sites []string `json:"sites,omitempty"`

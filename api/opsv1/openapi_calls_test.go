@@ -156,6 +156,18 @@ var sections = []struct {
 			id: "eraseConfig", route: "POST /config/erase", summary: "Erase the contents of old versions at this site, all or none; for administrators",
 			params: configKey + "versions! message dryRun", answer: "ConfigErasure",
 		},
+		{
+			id: "sealConfigs", route: "POST /configs/seal", summary: "Seal values in all versions of configurations, and remove their clear text from the files",
+			params: "namespace message dryRun accept", body: "ConfigSeal", answer: "ConfigSealing",
+		},
+		{
+			id: "sealValue", route: "POST /config/sealed-value", summary: "Seal one new value, and publish nothing",
+			params: configKey, body: "NewValue", answer: "SealedValue",
+		},
+		{
+			id: "openConfig", route: "GET /config/opened", summary: "Get a version as applications get it; needs the permission secret/ for its sealed values",
+			params: configKey + "version gray", answer: "OpenedConfig",
+		},
 		{id: "publishGray", route: "PUT /config/gray", summary: "Publish the body for the clients that one of addresses, tag, label and percent selects. An empty body changes only the rule", params: publish + "addresses tag label percent", body: "text/plain", answer: "ConfigOutcome"},
 		{id: "abortGray", route: "DELETE /config/gray", summary: "End a gray release", params: configKey + change + "ifVersion gray messageCode", answer: "ConfigOutcome"},
 		{id: "promoteGray", route: "POST /config/promote", summary: "Give the content of a gray release to all clients", params: configKey + change + "ifVersion gray overwrite", answer: "ConfigOutcome"},
@@ -181,7 +193,10 @@ var sections = []struct {
 		{id: "exportConfigs", route: "GET /configs/export", summary: "Export one namespace in the format of Nacos, which has no tags, gray releases or history", params: configList, answer: "application/zip"},
 		{id: "exportNamedConfigs", route: "POST /configs/export", summary: "Export the named configurations of one namespace; fails if one is missing", params: "namespace form: names!", answer: "application/zip"},
 		{id: "getConfigHealth", route: "GET /configs/health", summary: "Show the usage of the limits, looping clients and refused reads; needs the permission to read all configurations", answer: "ConfigHealth"},
-		{id: "followConfigs", route: "GET /configs/events", summary: "Follow new versions as the server-sent events ready, change (ConfigEvent) and missed", params: "namespace.all group.filter dataId.filter", answer: "text/event-stream"},
+		{
+			id: "followConfigs", route: "GET /configs/events", summary: "Follow new versions as the server-sent events ready, change (ConfigEvent) and missed",
+			params: "namespace.all group.filter dataId.filter mirror", answer: "text/event-stream",
+		},
 	}},
 	{"Server", []call{
 		{
@@ -506,6 +521,7 @@ var parameters = map[string][2]string{
 	"address":            {"string", "Only listeners with this IP address."},
 	"namesakes":          {"boolean", "Also list the clients that wait for the same data ID in a namespace or group that lacks it."},
 	"user.clients":       {"string", "Only the gRPC clients of this user."},
+	"mirror":             {"string", "The namespaces that the reader mirrors, separated by commas, or *. Their configurations cannot be sealed meanwhile."},
 	"looping":            {"boolean", "Only listeners that fetch the same version again and again."},
 	"except":             {"string", "Up to 10,000 configurations that stay as they are, as GROUP/DATAID, separated by commas."},
 	"names":              {"string", "Up to 10,000 configurations as GROUP/DATAID, separated by commas."},

@@ -31,6 +31,7 @@ type Accounts struct {
 	*Directory // to read
 	log        Log
 	cluster    Cluster // nil on a standalone server
+	sealing    Sealing // may be nil
 	now        func() time.Time
 	mapped     []string // the roles of external users; see [New]
 
@@ -260,6 +261,9 @@ func (a *Accounts) AddPermission(ctx context.Context, cause command.Cause, p Per
 	if err := checkText("resource", p.Resource, maxPattern); err != nil {
 		return err
 	}
+	if err := a.checkSecret(p.Role, p.Resource); err != nil {
+		return err
+	}
 	if p.Role == AnonymousRole { // a second restoration of the role would drop this permission
 		a.closing.Lock()
 		defer a.closing.Unlock()
@@ -308,7 +312,7 @@ func (a *Accounts) CreateToken(ctx context.Context, cause command.Cause, name st
 		return "", MachineToken{}, &Error{Reason: Invalid, Field: "grants", Text: "a token needs at least one permission, such as r on public:*:*"}
 	}
 	for _, g := range grants {
-		if err := checkText("resource", g.Resource, maxPattern); err != nil {
+		if err := cmp.Or(checkText("resource", g.Resource, maxPattern), a.checkSecret("", g.Resource)); err != nil {
 			return "", MachineToken{}, err
 		}
 	}
@@ -344,7 +348,12 @@ func (a *Accounts) MapCertificate(ctx context.Context, cause command.Cause, subj
 }
 
 // RotateKey creates a new signing key. Sessions that the previous key signed stay valid; those
-// of older keys end.
+// of older keys end. It also rotates the key that seals values.
 func (a *Accounts) RotateKey(ctx context.Context, cause command.Cause) error {
+	if a.sealing != nil { // first, because the caller's session may end below
+		if err := a.sealing.RotateSealingKey(ctx); err != nil {
+			return err
+		}
+	}
 	return a.revoking(ctx, cause, &AddSigningKey{NewSigningKey(a.now())})
 }

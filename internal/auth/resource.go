@@ -59,6 +59,9 @@ const (
 	// KindDrain is the drain of a service's instances for at most [MaxDrain]. It is for shutdown hooks, whose
 	// token lies in every container. No wildcard includes it, because writing a service allows any drain.
 	KindDrain
+	// KindSecret is the values that were sealed for a configuration, wherever they stand. No wildcard includes it, because
+	// people who may read and change a configuration must not get its passwords.
+	KindSecret
 )
 
 // FollowResource is the resource of the permission for [KindFollow].
@@ -96,6 +99,8 @@ func (r Resource) String() string {
 		kind = configPrefix
 	case KindDrain:
 		kind = drainPrefix
+	case KindSecret:
+		kind = secretPrefix
 	case KindNaming:
 	}
 	return orAll(r.Namespace) + ":" + orAll(r.Group) + ":" + kind + orAll(r.Name)
@@ -108,6 +113,7 @@ const (
 	namingPrefix = "naming/"
 	configPrefix = "config/"
 	drainPrefix  = "drain/"
+	secretPrefix = "secret/"
 )
 
 func orAll(name string) string {
@@ -164,6 +170,9 @@ func parsePattern(text string) (pattern, error) {
 	}
 	if group, name, ok := strings.Cut(rest, ":"+configPrefix); ok && group != "" && name != "" {
 		return pattern{namespace, group, name, 1 << KindConfig}, nil
+	}
+	if group, name, ok := strings.Cut(rest, ":"+secretPrefix); ok && group != "" && name != "" {
+		return pattern{namespace, group, name, 1 << KindSecret}, nil
 	}
 	if group, ok := strings.CutSuffix(rest, ":"+all); ok && group != "" {
 		return pattern{namespace, group, all, bothKinds}, nil

@@ -33,7 +33,8 @@ func objectionCases() []objectionCase {
 		// rollouts
 		rolloutObjections(),
 
-	// sealed values
+		// sealed values
+		sealedObjections(),
 	)
 }
 

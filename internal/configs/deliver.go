@@ -76,7 +76,11 @@ func (s *Store) compareChanged() (wait time.Duration) {
 			listeners := 0
 			for e := tp.first; e != nil; e = e.next {
 				listeners++
-				if c.Choose(&e.listener.client).Sum() == e.known && e.flags&told == 0 {
+				wanted, mayOpen := e.listener.sumOf(c)
+				if !mayOpen {
+					s.refuseUnopened(e)
+				}
+				if !mayOpen || wanted == e.known && e.flags&told == 0 {
 					continue
 				}
 				e.tries = 0
@@ -102,7 +106,9 @@ func (s *Store) compareAll() {
 		t.locked(func() []*Listener {
 			wake := false
 			for _, e := range l.entries {
-				if s.wanted(e) != e.known || e.flags&told != 0 {
+				if wanted, mayOpen := s.wantedIfOpen(e); !mayOpen {
+					s.refuseUnopened(e)
+				} else if wanted != e.known || e.flags&told != 0 {
 					e.tries = 0
 					wake = e.notify() || wake
 				} else {

@@ -3,7 +3,6 @@ package configs
 import (
 	"context"
 	"slices"
-	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/budget"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
@@ -45,22 +44,9 @@ func withoutDeletions(c *catalog.Config, numbers []int64) []int64 {
 	return kept
 }
 
-// purgeWait limits how long [Store.Erase] waits for the files of this server. The purge continues afterwards.
-const purgeWait = 5 * time.Second
-
-// Erase removes the contents of old versions from all members of this site and from their files. It sets e.At. The caller
-// checks that the author is an administrator.
+// Erase removes the contents of old versions from all members of this site, which then purge their files; see [Store.AwaitPurges].
+// It sets e.At. The caller checks that the author is an administrator.
 func (s *Store) Erase(ctx context.Context, e catalog.Erase) (catalog.Erasure, error) {
-	plan, err := s.erase(ctx, e)
-	if err == nil && s.opts.AwaitPurge != nil {
-		ctx, cancel := context.WithTimeout(ctx, purgeWait)
-		defer cancel()
-		s.opts.AwaitPurge(ctx)
-	}
-	return plan, err
-}
-
-func (s *Store) erase(ctx context.Context, e catalog.Erase) (catalog.Erasure, error) {
 	s.erasing.RLock()
 	defer s.erasing.RUnlock()
 	plan, err := s.PlanErase(ctx, e)
@@ -73,7 +59,7 @@ func (s *Store) erase(ctx context.Context, e catalog.Erase) (catalog.Erasure, er
 	return plan, err
 }
 
-// RepeatErasure is [Store.Erase] for a follower site that has found the versions itself. It does not wait for the files.
+// RepeatErasure is [Store.Erase] for a follower site that has found the versions itself.
 func (s *Store) RepeatErasure(ctx context.Context, e catalog.Erase) error {
 	s.erasing.RLock()
 	defer s.erasing.RUnlock()

@@ -49,6 +49,7 @@ type Listener struct {
 	watched []*entry          // entries whose notice may need repeating
 	woken   bool              // wake was called, and Take has not emptied the queue since
 	syncing int               // listens that wait for sync
+	opener  catalog.Opener    // see OpenAs
 	poll    *poll             // nil for a connection
 	prober  Prober            // see ProbeWith
 	moved   bool              // see CloseMoved
@@ -67,7 +68,9 @@ type Listener struct {
 // returns a key up to 5 times, until the client listens with the new MD5 or [Listener.Fetched] is
 // called. The pauses begin at repeat, or [DefaultRepeat] if that is 0, and double.
 func (s *Store) NewListener(client catalog.Client, repeat time.Duration, wake func()) *Listener {
-	l := &Listener{store: s, client: client, repeat: cmp.Or(repeat, DefaultRepeat), wake: wake, created: time.Now(), entries: map[*topic]*entry{}}
+	l := &Listener{
+		store: s, client: client, opener: client.Opener, repeat: cmp.Or(repeat, DefaultRepeat), wake: wake, created: time.Now(), entries: map[*topic]*entry{},
+	}
 	s.table.mu.Lock()
 	defer s.table.mu.Unlock()
 	s.table.listeners[l] = struct{}{}
@@ -150,7 +153,9 @@ func (l *Listener) register(keys []Known) (differs bool, err error) {
 		t.admit(e)
 		t.setContent(e, k.MD5, now)
 		t.setRejection(e, k.Rejected, now)
-		if k.hasSeen(s.wanted(e)) {
+		if wanted, mayOpen := s.wantedIfOpen(e); !mayOpen {
+			s.refuseUnopened(e)
+		} else if k.hasSeen(wanted) {
 			l.cameWithContent = l.cameWithContent || isFirst && k.MD5 != catalog.MD5{} && time.Since(l.created) < resumeTime
 			e.settle()
 			t.setReports(e, 0)
@@ -175,12 +180,18 @@ func (l *Listener) checkRoom() error {
 	return l.store.room.CheckMemory()
 }
 
-// wanted returns the MD5 of the version that the client of an entry gets.
+// wanted returns the MD5 of the content that the client of an entry gets.
 func (s *Store) wanted(e *entry) catalog.MD5 {
+	sum, _ := s.wantedIfOpen(e)
+	return sum
+}
+
+// wantedIfOpen is like [Store.wanted], and reports whether the client may open the sealed values of that content.
+func (s *Store) wantedIfOpen(e *entry) (_ catalog.MD5, mayOpen bool) {
 	if s.awaits(e.topic.key()) {
-		return e.known // the client may have a newer version from another site
+		return e.known, true // the client may have a newer version from another site
 	}
-	return s.catalog.Get(e.topic.key()).Choose(&e.listener.client).Sum()
+	return e.listener.sumOf(s.catalog.Get(e.topic.key()))
 }
 
 // report returns the keys that differ, if the member is current, and whether the client loops.
@@ -194,8 +205,13 @@ func (l *Listener) report(keys []Known, current bool) (changed []catalog.Key, lo
 	loops = len(keys) > 0
 	for _, k := range keys {
 		e := l.entries[t.topic(k.Key)]
-		switch {
-		case s.awaits(k.Key), k.hasSeen(s.catalog.Get(k.Key).Choose(&l.client).Sum()):
+		switch wanted, mayOpen := l.sumOf(s.catalog.Get(k.Key)); {
+		case !mayOpen:
+			if e != nil {
+				t.refuse(e)
+			}
+			continue
+		case s.awaits(k.Key), k.hasSeen(wanted):
 			if e != nil && e.known == k.MD5 {
 				e.settle()
 			}

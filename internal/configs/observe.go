@@ -87,6 +87,8 @@ func (s *Store) hasFetched(address string, version int64) bool {
 type Refusal struct {
 	User string      `json:"user"`
 	Key  catalog.Key `json:"key"`
+	// SealedFor is set if the user lacks only the permission for the values that were sealed for this configuration.
+	SealedFor catalog.Key `json:"sealedFor,omitzero"`
 	// Address and At (in milliseconds) describe the last attempt.
 	Address string `json:"address"`
 	At      int64  `json:"at"`
@@ -105,13 +107,19 @@ type refusals struct {
 // NoteRefusal records that client.User may not read a configuration, for doctor and the metrics.
 // Keys that do not exist are ignored, since frameworks ask for many of them.
 func (s *Store) NoteRefusal(key catalog.Key, client *catalog.Client) {
+	s.noteRefusal(key, client, catalog.Key{})
+}
+
+func (s *Store) noteRefusal(key catalog.Key, client *catalog.Client, sealedFor catalog.Key) {
 	c := s.catalog.Get(key)
 	if !c.Exists() {
 		return
 	}
 	r := &s.refusals
 	r.total.Add(1)
-	next := Refusal{User: strings.Clone(client.User), Key: c.Key, Address: strings.Clone(client.Address), At: s.opts.Now().UnixMilli(), Count: 1}
+	next := Refusal{
+		User: strings.Clone(client.User), Key: c.Key, SealedFor: sealedFor, Address: strings.Clone(client.Address), At: s.opts.Now().UnixMilli(), Count: 1,
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if i := slices.IndexFunc(r.recent, func(o Refusal) bool { return o.Key == next.Key && o.User == next.User }); i >= 0 {

@@ -88,6 +88,7 @@ func (s *Store) resumePoll(client catalog.Client, keys []Known) *Listener {
 		l := idle[len(idle)-1]
 		t.setIdle(l.poll.id, slices.Delete(idle, len(idle)-1, len(idle)))
 		l.poll.idleSince = time.Time{}
+		l.opener = client.Opener
 		l.setAborted(false)
 		t.mu.Unlock()
 		return l
@@ -102,6 +103,7 @@ func (s *Store) resumePoll(client catalog.Client, keys []Known) *Listener {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	l.poll = p
+	l.opener = client.Opener
 	return l
 }
 

@@ -2,13 +2,14 @@ package configs
 
 import (
 	"context"
+	"errors"
 
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 )
 
 // Answer is what a client reads.
 type Answer struct {
-	// Version is nil if the client gets no content. [catalog.Version.Encoded] lets all readers
+	// Version is nil if the client gets no content. Its sealed values are opened. [catalog.Version.Encoded] lets all readers
 	// share one encoded answer.
 	Version *catalog.Version
 	// Type is the type of the normal version, which gray versions borrow. It is empty if there
@@ -18,7 +19,7 @@ type Answer struct {
 
 // Read returns the version that a client gets. On a member that is behind, the error has the code
 // Unavailable if there is no such version or, as for all reads, if another member may be current. On
-// a standalone server, Read neither blocks nor allocates.
+// a standalone server, Read neither blocks nor allocates. Its other errors are those of [Store.Open].
 func (s *Store) Read(ctx context.Context, key catalog.Key, client *catalog.Client) (Answer, error) {
 	s.reads.Add(1)
 	current, err := s.syncForRead(ctx)
@@ -36,8 +37,16 @@ func (s *Store) Read(ctx context.Context, key catalog.Key, client *catalog.Clien
 		}
 		return Answer{}, nil
 	}
+	opened, err := s.Open(c.Key, v, client.Opener)
+	if err != nil {
+		if secret, ok := errors.AsType[*SecretError](err); ok {
+			s.noteRefusal(key, client, secret.For)
+		}
+		return Answer{}, err
+	}
 	s.noteFetch(c, v, client)
-	answer := Answer{Version: v}
+	s.noteRead(c, client)
+	answer := Answer{Version: opened}
 	if c.Current != nil {
 		answer.Type = c.Current.Attributes().Type
 	}

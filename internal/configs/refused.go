@@ -2,7 +2,7 @@ package configs
 
 import "github.com/rollcall-registry/rollcall/internal/configs/catalog"
 
-// A refused listen is one whose client may not read the key: it has no valid credentials, or lacks the permission.
+// A refused listen is one whose client may not read the key: it has no valid credentials, or lacks the permission, or that for a sealed value.
 // Most SDKs hide that from the application. The listen gets no notices, but stays in the reports, so that nobody
 // takes a change for delivered.
 
@@ -44,12 +44,12 @@ func (l *Listener) Review(mayRead func(catalog.Key) bool) {
 	s.table.locked(func() []*Listener {
 		wake := false
 		for tp, e := range l.entries {
-			switch {
-			case !mayRead(tp.key()):
+			switch wanted, mayOpen := s.wantedIfOpen(e); {
+			case !mayOpen || !mayRead(tp.key()):
 				s.table.refuse(e)
 			case e.flags&refused != 0:
 				s.table.admit(e)
-				if s.wanted(e) != e.known || e.flags&told != 0 {
+				if wanted != e.known || e.flags&told != 0 {
 					wake = e.notify() || wake
 				}
 			}

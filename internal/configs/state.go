@@ -14,6 +14,7 @@ import (
 type State struct {
 	cfg         Config
 	catalog     *catalog.Catalog
+	keyring     Keyring
 	table       table
 	oversize    chan struct{}                           // signals that the history is too large
 	unconverted chan struct{}                           // signals that the catalog may need its conversion

@@ -157,16 +157,17 @@ func (s *Store) listenStatus(e *entry) ListenStatus {
 		h.Began = s.opts.Now().Add(-time.Since(l.poll.began)).UnixMilli()
 	}
 	c := s.catalog.Get(h.Key)
-	h.MD5 = c.ShownMD5(e.known).String()
+	known := l.storedMD5(e, e.known)
+	h.MD5 = c.ShownMD5(known).String()
 	wanted := c.Choose(&l.client)
 	if wanted != nil {
 		h.Wanted = wanted.Number
 		h.Gray = wanted.GrayName()
 	}
-	h.Current = wanted.Sum() == e.known
+	h.Current = wanted.Sum() == known
 	if h.Current {
 		h.Version = h.Wanted
-	} else if v := c.WithMD5(e.known); v != nil {
+	} else if v := c.WithMD5(known); v != nil {
 		h.Version = v.Number
 	}
 	_, h.Rejected = s.rejectionOf(e)

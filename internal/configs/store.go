@@ -64,8 +64,16 @@ type Options struct {
 	AnonymousUser string
 	// CheckCommand returns an error if a member does not know the command with that name. It must not block.
 	CheckCommand func(name string) error
-	// AwaitPurge waits until erased contents have left the files of this server, or ctx ends.
-	AwaitPurge func(ctx context.Context)
+	// AwaitPurge waits until erased contents have left the files of this server, or returns why they have not.
+	AwaitPurge func(ctx context.Context) error
+	// AutomaticBackups returns the paths of the earlier states that this server has saved in its data directory.
+	AutomaticBackups func() []string
+	// Unsealed returns the keys that are sealed in one content and not in the next, and whether both have keys. It needs KeysCost.
+	Unsealed func(typ, dataID, before, after string) (keys []string, ok bool)
+	// Accounts is nil if clients do not log in.
+	Accounts Accounts
+	// CheckFollowers returns an error if a follower site cannot open sealed values. It must not block.
+	CheckFollowers func() error
 	// Members and Cluster are nil on a standalone server.
 	Members members.Cluster
 	Cluster Cluster
@@ -93,6 +101,8 @@ type Store struct {
 	fetches       fetchFilter // by address and version
 	userFetches   fetchFilter // by address, user and version
 	refusals      refusals
+	recentReads   recentReads
+	mirrors       sync.Map // its keys are *Mirror
 	reads, writes atomic.Int64
 }
 
@@ -111,6 +121,8 @@ func New(state *State, log Log, room Room, opts Options) *Store {
 	}
 	if opts.Members != nil {
 		opts.Members.Handle(callListeners, s.answerReport)
+		opts.Members.Handle(callDependents, s.answerDependents)
+		opts.Members.Handle(callPurge, s.answerPurge)
 	}
 	return s
 }
@@ -127,6 +139,7 @@ func (s *Store) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	wg.Go(func() { s.catchUp(ctx) })
 	wg.Go(func() { s.maintain(ctx) })
+	wg.Go(func() { s.recentReads.forgetReads(ctx) })
 	wg.Go(func() { s.convert(ctx) })
 	s.deliver(ctx)
 	wg.Wait()

@@ -139,7 +139,11 @@ func (s *Store) attempt(ctx context.Context, sub *Submission, b basis, readOnly 
 	if sub.IfPlan != "" {
 		s.requireAll(r.Changes, b)
 	}
-	all, objected := checkObjections(append(found, mistakes...), sub.Accepted)
+	ofSealed, err := s.sealedObjections(ctx, &r, sub.Namespace)
+	if err != nil {
+		return nil, nil, err
+	}
+	all, objected := checkObjections(slices.Concat(found, mistakes, ofSealed), sub.Accepted)
 	r.DryRun = r.DryRun || objected != nil // an error that no acceptance would mend comes first
 	outcomes, err := s.writeExcept(ctx, r, readOnly)
 	if err = cmp.Or(err, objected); err != nil {
@@ -207,7 +211,7 @@ func (s *Store) writeExcept(ctx context.Context, r Request, readOnly []int) ([]c
 		return s.Write(ctx, r)
 	}
 	outcomes := make([]catalog.Outcome, len(r.Changes))
-	preview := Request{DryRun: true, Accepted: r.Accepted, isPrepared: true}
+	preview := Request{DryRun: true, Accepted: r.Accepted, isPrepared: true, seen: r.seen}
 	for _, i := range readOnly {
 		change := r.Changes[i]
 		change.IfNewest = nil

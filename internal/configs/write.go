@@ -64,6 +64,7 @@ type Request struct {
 	// objectToSyntax, if it is not nil, gets the contents that Syntax refuses, and the checks go on.
 	objectToSyntax func(*InvalidChange)
 	isPrepared     bool
+	seen           *int64 // see [catalog.Write.Seen]; nil until [Store.sealedObjections] has checked the request
 }
 
 // Write stores changes, and returns an outcome for each when a quorum has them on disk. It
@@ -80,6 +81,9 @@ func (s *Store) Write(ctx context.Context, r Request) ([]catalog.Outcome, error)
 	if err := s.prepare(ctx, &r); err != nil || len(r.Changes) == 0 {
 		return nil, err
 	}
+	if err := s.refuseSealedObjections(ctx, &r); err != nil {
+		return nil, err
+	}
 	if !r.DryRun {
 		if err := s.checkRoom(r.Changes, size); err != nil {
 			return nil, err
@@ -88,6 +92,7 @@ func (s *Store) Write(ctx context.Context, r Request) ([]catalog.Outcome, error)
 	w := &catalog.Write{
 		At: s.opts.Now().UnixMilli(), Author: r.Author, Message: r.Message, MessageCode: r.MessageCode, Changes: r.Changes, Adopt: r.Adopt,
 	}
+	w.Seen = *r.seen
 	w.SetBack = s.followsFutureVersion(w)
 	if err := s.setLimits(w, size); err != nil {
 		return nil, err
@@ -163,6 +168,12 @@ func (s *Store) prepare(ctx context.Context, r *Request) error {
 		}
 		var cause error
 		err := s.CheckChange(c)
+		if err == nil {
+			err = s.checkSealedValues(ctx, c)
+		}
+		if command.HasCode(err, command.Unavailable) {
+			return err
+		}
 		if err == nil {
 			correctTypes(c)
 			s.keepSelected(c)

@@ -85,7 +85,17 @@ const (
 )
 
 // Objections about sealed values.
-const ()
+const (
+	// CannotOpen: clients that use a configuration lack the permission for a sealed value that it would get. The subject is
+	// "NAME USER", or "member ADDRESS" for a member that does not answer.
+	CannotOpen Kind = "cannot-open"
+	// Unseals: a value that was sealed would be stored in clear text. The subject is NAME@VERSION:KEY, or NAME@VERSION in a format without keys.
+	Unseals Kind = "unseals"
+	// Seals: `config seal --all` would seal what the masks have found, in all versions. The subject is NAME@VERSION.
+	Seals Kind = "seals"
+	// Erases: `config erase` would remove a content for good. The subject is NAME@VERSION.
+	Erases Kind = "erases"
+)
 
 // Kinds returns all kinds, in the order of their constants.
 func Kinds() []Kind {
@@ -103,5 +113,6 @@ func Kinds() []Kind {
 		UnwatchedMember, UnwatchedSite,
 
 		// sealed values
+		CannotOpen, Unseals, Seals, Erases,
 	}
 }

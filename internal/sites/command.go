@@ -10,6 +10,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/configs/sealed"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 )
 
@@ -67,6 +68,8 @@ type part struct {
 type extras struct {
 	Namespaces *[]registry.Namespace `json:"namespaces,omitempty"`
 	Accounts   *auth.Shared          `json:"accounts,omitempty"`
+	// SealingKeys are added to those of the site. Only a site with [Request.Converted] gets them, so no member of v1.4 ignores them.
+	SealingKeys []sealed.Key `json:"sealingKeys,omitempty"`
 }
 
 func logCommands() command.Table[any] {

@@ -20,7 +20,7 @@ type erasures struct {
 	Keys   []catalog.CopiedErasure `json:"keys,omitempty"`
 }
 
-// erasuresDigest identifies the erased versions of configs.
+// erasuresDigest identifies the erased and sealed versions of configs.
 func erasuresDigest(configs []*catalog.Config) string {
 	if len(configs) == 0 {
 		return noErasures
@@ -28,8 +28,11 @@ func erasuresDigest(configs []*catalog.Config) string {
 	var ids []int64
 	for _, c := range configs {
 		for _, v := range c.Versions {
-			if v.IsErased() {
+			if v.LostContent() {
 				ids = append(ids, v.ID, v.At) // IDs are used again after a restore
+			}
+			if v.LostContent() && v.HasContent() {
+				ids = append(ids, int64(len(v.Content))) // each further sealing changes it
 			}
 		}
 	}

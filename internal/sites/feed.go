@@ -68,6 +68,9 @@ func (s *Site) Admit(ctx context.Context, req *Request) error {
 		if !s.deps.State.isPrimary(next) {
 			return false, nil, nil
 		}
+		if err := s.checkOpens(req); err != nil {
+			return false, nil, err
+		}
 		if next.Epoch != "" && next.Epoch == req.Position.Epoch && s.hasLost(next, req.Position) {
 			s.log.Warn("a follower has changes that this site has lost, perhaps because this site's disk was reverted. "+
 				"To resume replication, run `rollcall sites follow` at each follower", "site", req.Site)
@@ -101,16 +104,18 @@ func (s *Site) hasLost(r *record, p Position) bool {
 // noteFollower adds the site of a request and its patterns to the record, and reports whether that is a change.
 func (s *Site) noteFollower(next *record, req *Request) (changed bool, err error) {
 	details := next.Details[req.Site]
+	opens := req.Converted && s.deps.Configs.IsUpgraded()
 	if !slices.Contains(next.Followers, req.Site) {
 		if len(next.Followers) >= maxFollowers {
 			return false, invalid("site %s has %d followers, which is the limit; remove one with `rollcall sites forget`", s.Name(), maxFollowers)
 		}
 		next.Followers = slices.Sorted(slices.Values(append(slices.Clone(next.Followers), req.Site)))
 		details.Added = s.deps.Now().UnixMilli()
-	} else if slices.Equal(details.Except, req.Except) {
+	} else if slices.Equal(details.Except, req.Except) && details.Opens == opens {
 		return false, nil
 	}
 	details.Except = req.Except
+	details.Opens = opens
 	all := map[string]followerDetails{}
 	maps.Copy(all, next.Details)
 	all[req.Site] = details
@@ -178,7 +183,7 @@ func (s *Site) isCurrent(p Position, withAccounts bool) bool {
 	r := s.record()
 	domains := s.deps.State.domains
 	lastID, _ := s.deps.Configs.Reached(0, 0)
-	return s.deps.State.isPrimary(r) && p.Epoch == r.Epoch && p.ID == lastID &&
+	return s.deps.State.isPrimary(r) && p.Epoch == r.Epoch && p.ID == lastID && p.SealingKeys == keysDigest(s.deps.Configs.Keyring().Keys()) &&
 		p.Namespaces == digest(domains.Registry.Namespaces()) &&
 		(!withAccounts || p.Accounts == digest(domains.Accounts.Shared()))
 }
@@ -209,6 +214,9 @@ func (s *Site) Changes(req *Request) (*Answer, error) {
 	if s.lacksErasures(req) { // after the keys, so that it covers all of their versions that are erased by now
 		a.head.Erasures = s.ownErasures()
 	}
+	if err := s.checkOpens(req); err != nil { // after the keys, which may have been sealed since the request was admitted
+		return nil, err
+	}
 	if req.WithRevisions {
 		a.head.Revisions = s.deps.Configs.Revisions()
 	}
@@ -238,6 +246,12 @@ func (s *Site) capture(a *Answer, req *Request) {
 	h.Complete = changes.Complete
 	h.Position.ID = changes.LastID
 	h.Position.Time = changes.LastTime
+
+	sealingKeys := s.deps.Configs.Keyring().Keys() // after the changes, so that they open all of them
+	h.Position.SealingKeys = keysDigest(sealingKeys)
+	if h.Position.SealingKeys != have.SealingKeys {
+		h.SealingKeys = sealingKeys
+	}
 
 	offered := s.record().Offer.At
 	h.Position.Offered = have.Offered

@@ -65,6 +65,8 @@ type followerDetails struct {
 	Added int64 `json:"added,omitempty"`
 	// Except has its patterns of the configurations that stay local.
 	Except []string `json:"except,omitempty"`
+	// Opens is [Request.Converted]: the follower opens sealed values. It is stored only once no member of this site runs v1.4.
+	Opens bool `json:"opens,omitempty"`
 }
 
 // offer says that followers could first get the namespaces and accounts with a digest at the time At, in
@@ -123,6 +125,8 @@ type Position struct {
 	// Namespaces and Accounts are digests. They are empty if the data was not copied.
 	Namespaces string `json:"namespaces,omitempty"`
 	Accounts   string `json:"accounts,omitempty"`
+	// SealingKeys is a digest too. It is empty if the primary has none.
+	SealingKeys string `json:"sealingKeys,omitempty"`
 	// Offered is the time of the newest [offer] when namespaces or accounts were last copied, if that
 	// is known.
 	Offered int64 `json:"offered,omitempty"`

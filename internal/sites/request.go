@@ -76,6 +76,9 @@ func (r *Request) query() url.Values {
 	if r.WithRevisions {
 		query.Set("revisions", "true")
 	}
+	if p.SealingKeys != "" {
+		query.Set("sealingKeysDigest", p.SealingKeys)
+	}
 	if r.Erasures != "" {
 		query.Set("erasures", r.Erasures)
 	}
@@ -108,7 +111,7 @@ func ParseRequest(param func(name string) string) (*Request, error) {
 		Site: param("site"), Mode: Mode(param("mode")), WithAccounts: param("withAccounts") == "true",
 		Cluster: param("cluster"), Complete: param("complete") == "true", Promoted: param("promoted") == "true",
 		WithRevisions: param("revisions") == "true", Erasures: param("erasures"), Converted: param("converted") == "true",
-		Position: Position{Epoch: param("epoch"), Namespaces: param("namespacesDigest"), Accounts: param("accountsDigest")},
+		Position: Position{Epoch: param("epoch"), Namespaces: param("namespacesDigest"), Accounts: param("accountsDigest"), SealingKeys: param("sealingKeysDigest")},
 	}
 	if err := CheckName(r.Site); err != nil {
 		return nil, invalid("site: %v", err)
@@ -119,8 +122,8 @@ func ParseRequest(param func(name string) string) (*Request, error) {
 	if r.Cluster == "" { // it would not understand keys that are [catalog.CopiedKey.Own]
 		return nil, invalid("site %s sends no cluster ID, so its release of Rollcall is too old to follow this site; upgrade it", r.Site)
 	}
-	if p := r.Position; max(len(p.Epoch), len(p.Namespaces), len(p.Accounts), len(r.Cluster)) > 64 {
-		return nil, invalid("the parameters epoch, namespacesDigest, accountsDigest and cluster must each be at most 64 bytes")
+	if p := r.Position; max(len(p.Epoch), len(p.Namespaces), len(p.Accounts), len(p.SealingKeys), len(r.Cluster)) > 64 {
+		return nil, invalid("the parameters epoch, namespacesDigest, accountsDigest, sealingKeysDigest and cluster must each be at most 64 bytes")
 	}
 	if text := param("except"); text != "" {
 		if len(text) > maxExcept || json.Unmarshal([]byte(text), &r.Except) != nil {

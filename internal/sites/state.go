@@ -175,7 +175,10 @@ func (s *State) change(c *change, payload []byte, followAccounts func(*auth.Shar
 	if err != nil {
 		return fmt.Errorf("decode a copy: %w", err)
 	}
-	// Only the configurations can be refused, so they come first.
+	if err := s.domains.Configs.Keyring().Add(more.SealingKeys); err != nil { // before the contents that need them
+		return err
+	}
+	// Of the rest, only the configurations can be refused, so they come first.
 	if len(keys) > 0 {
 		cp := &catalog.Copy{At: c.At, Primary: c.Next.Primary, Limits: c.Limits, Keys: keys, SetBack: c.SetBack, Converts: c.converts}
 		if err := s.domains.Configs.ApplyCopy(cp); err != nil {

@@ -65,6 +65,8 @@ func TestDiskFaults(t *testing.T) {
 		{"erasure/purging-leader", 3, (*diskTrial).purge, []diskFault{diskDies}, nil}, // three members are slow, and one meets the other faults
 		{"erasure/beside-lagging", 3, (*diskTrial).eraseBesideLagging, killing, []string{"sync raft/log.db.tmp-rollcall-copy"}},
 		{"erasure/lagging", 3, (*diskTrial).eraseWhileLagging, []diskFault{failsOnce, killedThere}, []string{"sync raft/log.db.tmp-rollcall-copy"}},
+		{"sealing/standalone", 0, (*diskTrial).seal, append(all, killedThere), []string{"sync raft/log.db", "rename raft/log.db.tmp-rollcall-copy"}},
+		{"sealing/member", 1, (*diskTrial).seal, append(all, killedThere), nil},
 		{"recover/member", 1, (*diskTrial).recoverMembers, passing, []string{"sync raft/snapshots", "delete raft/committed"}},
 	} {
 		if !*allDiskFaults && row.sample == nil {

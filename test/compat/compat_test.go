@@ -114,6 +114,7 @@ func scenarios() []scenario {
 		{name: "config-calls", short: true, run: configCalls, needs: hasConfigCommands, without: noConfigCommands},
 		{name: "config-signed", run: configSigned, needs: func(d *driver) bool { return hasConfigCommands(d) && d.signs && !d.unsignedPolls }, without: "does not sign all requests with an access key, or " + noConfigCommands},
 		{name: "config-forbidden", run: configForbidden, needs: func(d *driver) bool { return hasConfigCommands(d) && d.logsIn && !d.loopsOnRefusal }, without: "repeats a refused read without a pause, has no login, or " + noConfigCommands},
+		{name: "config-sealed", run: configSealed, needs: hasConfigCommands, without: noConfigCommands},
 		{name: "config-burst", run: configBurst, needs: hasConfigCommands, without: noConfigCommands},
 		{name: "config-idle", run: configIdle, needs: hasConfigCommands, without: noConfigCommands},
 		{

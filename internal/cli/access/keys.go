@@ -19,9 +19,12 @@ import (
 func KeysCommand(p *program.Process) *cobra.Command {
 	rotate := remote.Command(p, &cobra.Command{
 		Use:   "rotate",
-		Short: "Rotate the key that signs sessions",
+		Short: "Rotate the keys that sign sessions and seal values",
 		Long: `Create a new key for signing the sessions of users. Sessions signed with the previous key
-stay valid until the next rotation.`,
+stay valid until the next rotation.
+
+If values are sealed, also create the key that seals from now on. The older sealing keys stay, because
+stored versions and files in git need them.`,
 		Example: `  rollcall keys rotate`,
 		Args:    program.Args(0, 0),
 	}, func(ctx context.Context, c *remote.Client, _ []string) error {

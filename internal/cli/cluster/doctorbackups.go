@@ -17,7 +17,19 @@ func (d *doctor) checkBackups(ctx context.Context) []finding {
 	if err != nil {
 		return []finding{unknown("%v", err)}
 	}
-	return backupFindings(&status)
+	found := backupFindings(&status)
+	if status.Bucket || status.Encrypted || status.State == opsv1.BackupsOff {
+		return found
+	}
+	var health opsv1.ConfigHealth
+	if err := d.Get(ctx, "/configs/health", nil, &health); err != nil {
+		return append(found, unknown("%v", err))
+	}
+	if health.SealingKeys == 0 {
+		return found
+	}
+	return append(found, action("Create a key with age-keygen, and start every server with --backup-recipient.",
+		"the backups are not encrypted. Anyone who can read %s can open all sealed values", status.Location))
 }
 
 func backupFindings(s *opsv1.BackupStatus) []finding {

@@ -70,6 +70,10 @@ func configFindings(h *opsv1.ConfigHealth, now time.Time) (found []finding) {
 func refusalFindings(refused []opsv1.RefusedRead, now time.Time) (found []finding) {
 	recent := slices.DeleteFunc(slices.Clone(refused), func(r opsv1.RefusedRead) bool { return now.Sub(time.UnixMilli(r.Time)) >= recentRefusal })
 	for _, r := range recent[:min(len(recent), maxNamed)] {
+		if r.SealedFor != (opsv1.ConfigKey{}) {
+			found = append(found, sealedRefusalFinding(&r))
+			continue
+		}
 		found = append(found, action(fmt.Sprintf("If the application needs this configuration, grant one of the user's roles read permission on %s:%s:config/%s.", r.Namespace, r.Group, r.DataID),
 			"the user %q at %q may not read %s (attempts: %d)", r.User, r.Address, r.ConfigKey, r.Count))
 	}
@@ -77,4 +81,16 @@ func refusalFindings(refused []opsv1.RefusedRead, now time.Time) (found []findin
 		found = append(found, action("`rollcall history --kind access-refused` lists them.", "other refused reads: at least %d", rest))
 	}
 	return found
+}
+
+func sealedRefusalFinding(r *opsv1.RefusedRead) finding {
+	advice := fmt.Sprintf("If the application needs this configuration, grant a role that only it has read permission on %s:%s:secret/%s.",
+		r.Namespace, r.Group, r.DataID)
+	switch {
+	case r.User == opsv1.AnonymousUser:
+		advice = "Give the application a login, because clients without one can never open sealed values."
+	case r.SealedFor != r.ConfigKey:
+		advice = fmt.Sprintf("One of its values was sealed for %s. Seal a value of its own in that place, with `rollcall config set-key --seal`.", r.SealedFor)
+	}
+	return action(advice, "the user %q at %q may not open the sealed values of %s (attempts: %d)", r.User, r.Address, r.ConfigKey, r.Count)
 }

@@ -51,7 +51,8 @@ delete-key, copy, delete, export, import and diff.`,
 	}{
 		{"Read:", []*cobra.Command{listCommand(p), getCommand(p), searchCommand(p), historyCommand(p), diffCommand(p), statusCommand(p), watchCommand(p)}},
 		{"Change:", []*cobra.Command{
-			publishCommand(p), editCommand(p), setKeyCommand(p), deleteKeyCommand(p), copyCommand(p), deleteCommand(p), rollbackCommand(p), eraseCommand(p),
+			publishCommand(p), editCommand(p), setKeyCommand(p), deleteKeyCommand(p), copyCommand(p), deleteCommand(p), rollbackCommand(p), sealCommand(p),
+			eraseCommand(p),
 		}},
 		{"Change step by step:", []*cobra.Command{rolloutCommand(p), promoteCommand(p), abortCommand(p)}},
 		{"Folders and archives:", []*cobra.Command{applyCommand(p), exportCommand(p), importCommand(p)}},

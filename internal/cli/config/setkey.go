@@ -42,7 +42,7 @@ Use "config edit" for what this command refuses:
 		Example: `  rollcall config set-key --wait orders.yaml pool.size=40 pool.idle=5
   rollcall config set-key orders.yaml --add cache.ttl=30s
   rollcall config set-key gateway.yaml 'routes[1].uri=lb://orders'
-  rollcall config set-key orders.yaml db.password --value-file ./secret
+  rollcall config set-key orders.yaml db.password --seal --value-file ./secret
   rollcall config set-key --steps 10%,50% orders.yaml pool.size=40`,
 		Args: cobra.MatchAll(program.NonEmptyArgs(2, math.MaxInt), func(_ *cobra.Command, args []string) error {
 			if strings.Contains(args[0], "=") { // the usual error for a wrong name would print the value
@@ -53,6 +53,7 @@ Use "config edit" for what this command refuses:
 	}
 	f := addChangeFlags(cmd)
 	add := cmd.Flags().Bool("add", false, "Add the keys that do not exist. Without this flag, an unknown key is an error.")
+	seal := cmd.Flags().Bool("seal", false, "Store the values sealed, so that only applications with the permission secret/ get them.")
 	valueFile := cmd.Flags().String("value-file", "", "Read the value of a single KEY from this `file` (- for standard input), without white space around it.")
 	argcheck.Refuse(cmd.Flags(), "value-file")
 	steps := addStepFlags(cmd, "")
@@ -71,6 +72,13 @@ Use "config edit" for what this command refuses:
 			return err
 		}
 		e := &keyEditor{session: s, flags: f, key: key, batch: keyedit.Batch{Edits: edits}}
+		for i := range edits {
+			edits[i].IsSealed = *seal
+		}
+		e.batch.Seal = func(text string) (string, error) {
+			answer, err := s.sealValue(ctx, key, opsv1.NewValue{Value: text})
+			return answer.Text, err
+		}
 		e.annotate = func(before, after *syntax.File) { s.noteValues(edits, before, after) }
 		return e.runOrRollOut(ctx, cmd, steps)
 	})

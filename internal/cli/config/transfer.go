@@ -31,8 +31,8 @@ func exportCommand(p *program.Process) *cobra.Command {
 		Short: "Write the configurations of a namespace to a folder or a ZIP file",
 		Long: `Export the current configurations of a namespace as files DIR/GROUP/DATAID, or as a ZIP file in the
 format of Nacos. Attributes are written to .metadata.yml, and version numbers to .exported.json. The
-files are not encrypted, and may contain passwords. Old versions and gray releases are not exported.
-To save everything, use "rollcall backup".
+files contain all passwords that are not sealed. Old versions, gray releases and the keys of sealed
+values are not exported. To save everything, use "rollcall backup".
 
 Dubbo's run-time metadata is skipped, because importing it later would overwrite newer metadata.`,
 		Example: `  rollcall config export -n prod ./prod
@@ -40,6 +40,7 @@ Dubbo's run-time metadata is skipped, because importing it later would overwrite
 		Args: program.Args(1, 1),
 	}
 	overwrite := cmd.Flags().Bool("overwrite", false, "Replace existing files that differ.")
+	open := cmd.Flags().Bool("open", false, "Write sealed values in clear text, for Nacos or another Rollcall. This needs the permission secret/.")
 	frameworkData := cmd.Flags().Bool("framework-data", false, "Also export the data that Dubbo writes at run time.")
 	return command(p, cmd, func(ctx context.Context, s *session, args []string) error {
 		path := args[0]
@@ -61,6 +62,11 @@ Dubbo's run-time metadata is skipped, because importing it later would overwrite
 		}
 		if gray := selected(list, func(c *opsv1.Config) bool { return len(c.Releases) > 0 }); len(gray) > 0 {
 			s.note("note: the gray releases of %s are not exported", s.names(gray))
+		}
+		for i := 0; *open && i < len(list); i++ {
+			if err := s.open(ctx, list[i]); err != nil {
+				return err
+			}
 		}
 		if strings.EqualFold(filepath.Ext(path), ".zip") {
 			list = s.withoutDotNames(list)

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -88,21 +89,23 @@ func runConfigs(ctx context.Context, c *remote.Client, f *configsFlags) error {
 	return nil
 }
 
-func (r *registries) configSides() (sides [2]mirror.ConfigSide) {
+// configSides returns both servers. Rollcall seals nothing in the namespaces while a mirror follows it; nil means all.
+func (r *registries) configSides(namespaces []string) (sides [2]mirror.ConfigSide) {
 	for side, server := range r.admins {
-		sides[side] = mirror.ConfigSide{Name: server.Name, Store: server, Follow: followConfigs(r.clients[side].Clone(), server)}
+		sides[side] = mirror.ConfigSide{Name: server.Name, Store: server, Follow: followConfigs(r.clients[side].Clone(), server, namespaces)}
 	}
 	return sides
 }
 
 // followConfigs returns the function for [mirror.ConfigSide.Follow].
-func followConfigs(c *remote.Client, server *admin.Server) func(context.Context, func(admin.Key)) error {
+func followConfigs(c *remote.Client, server *admin.Server, namespaces []string) func(context.Context, func(admin.Key)) error {
+	query := remote.Query("namespace", allNamespaces, "mirror", cmp.Or(strings.Join(namespaces, ","), allNamespaces))
 	return func(ctx context.Context, changed func(admin.Key)) error {
 		isRollcall, err := server.IsRollcall(ctx)
 		if !isRollcall {
 			return cmp.Or(err, errors.ErrUnsupported)
 		}
-		return c.Events(ctx, "/configs/events", remote.Query("namespace", allNamespaces), func(name, data string) error {
+		return c.Events(ctx, "/configs/events", query, func(name, data string) error {
 			var key admin.Key
 			if name == opsv1.EventsChange && json.Unmarshal([]byte(data), &key) == nil {
 				changed(key)
@@ -118,7 +121,7 @@ func (r *registries) configMirror(ctx context.Context, namespaces []string, back
 	if back {
 		source = 1
 	}
-	sides := r.configSides()
+	sides := r.configSides(namespaces)
 	from, to := sides[source], sides[1-source]
 	for side := range sides {
 		err := r.await(side, "the list of configurations", func() error { return r.checkConfigs(ctx, side, namespaces) })

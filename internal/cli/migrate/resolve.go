@@ -71,7 +71,7 @@ func resolve(ctx context.Context, c *remote.Client, f *sourceFlags, key admin.Ke
 		return err
 	}
 	defer servers.close()
-	conflict, err := mirror.ReadConflict(ctx, key, servers.configSides())
+	conflict, err := mirror.ReadConflict(ctx, key, servers.configSides(nil))
 	if err != nil {
 		return err
 	}

@@ -43,6 +43,9 @@ func shorthands() []shorthand {
 		row("restore", "yes", confirm.ReplacedData),
 		row("mcp delete", "yes", confirm.MCPDeletion),
 
+		// sealed values
+		row("config erase", "yes", confirm.Erases),
+
 		// rollouts
 	}
 }

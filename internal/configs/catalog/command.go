@@ -39,7 +39,7 @@ const (
 	legacyAgeRevisions = "config/age-revisions"
 )
 
-// Command is a [*Write], [*Part], [*Commit], [*Discard], [*Prune], [*AgeRevisions], [*Erase], [*EndBases] or [*Convert].
+// Command is a [*Write], [*Part], [*Commit], [*Discard], [*Prune], [*AgeRevisions], [*Erase], [*Seal], [*EndBases] or [*Convert].
 type Command interface{ isCommand() }
 
 func (*Write) isCommand()        {}
@@ -49,6 +49,7 @@ func (*Discard) isCommand()      {}
 func (*Prune) isCommand()        {}
 func (*AgeRevisions) isCommand() {}
 func (*Erase) isCommand()        {}
+func (*Seal) isCommand()         {}
 func (*Convert) isCommand()      {}
 
 func logCommands() command.Table[Command] {
@@ -68,6 +69,7 @@ func logCommands() command.Table[Command] {
 		{Name: legacyAgeRevisions, Type: (*AgeRevisions)(nil)},
 		{Name: EraseName, Type: (*Erase)(nil)},
 		{Name: EndBasesName, Type: (*EndBases)(nil)},
+		{Name: SealName, Type: (*Seal)(nil)},
 		{Name: ConvertName, Type: (*Convert)(nil)},
 	}
 }
@@ -316,6 +318,8 @@ func (c *Catalog) apply(pieces ...[]byte) Applied {
 		return c.erase(cmd)
 	case *EndBases:
 		c.EndBases(cmd)
+	case *Seal:
+		return c.seal(cmd)
 	case *Convert:
 		c.convert()
 	}

@@ -16,7 +16,7 @@ import (
 // CopiedErasure describes the erased versions of a key at the primary site.
 type CopiedErasure struct {
 	Key Key `json:"key"`
-	// Origins has the origin of each erased version, which its copies share.
+	// Origins has the origin of each erased or sealed version, which its copies share.
 	Origins []string `json:"origins"`
 	// Sums has the MD5s of the erased contents that the answering member still knows. They find the versions that a
 	// follower had before it began to copy the key.
@@ -39,7 +39,7 @@ func origin(at int64, gray *Rule, author Author, message string, code phrase.Cod
 
 func (v *Version) origin() string { return origin(v.At, v.Gray, v.Author(), v.Message, v.MessageCode) }
 
-// WithErasures returns the configurations that have an erased version, in the order of their IDs.
+// WithErasures returns the configurations that have an erased or sealed version, in the order of their IDs.
 func (c *Catalog) WithErasures() []*Config {
 	c.mu.RLock()
 	configs := slices.Collect(maps.Values(c.erased))
@@ -52,10 +52,10 @@ func (c *Catalog) WithErasures() []*Config {
 func (c *Catalog) CopyErasure(config *Config) CopiedErasure {
 	e := CopiedErasure{Key: config.Key}
 	for _, v := range config.Versions {
-		switch {
-		case v.IsErased():
+		if v.LostContent() {
 			e.Origins = append(e.Origins, v.origin())
-		case v.HasContent():
+		}
+		if v.HasContent() {
 			e.Kept = append(e.Kept, v.origin()+v.MD5.String())
 		}
 	}

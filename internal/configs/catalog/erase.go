@@ -136,8 +136,8 @@ func (k Key) CheckKept(v *Version) error {
 			"v{version} 的内容已被管理员擦除，请选择其他版本。", v.Number, k))
 }
 
-// hasErased reports whether c, which may be nil, has an erased version.
-func (c *Config) hasErased() bool { return c.newest((*Version).IsErased) != nil }
+// hasErased reports whether c, which may be nil, has a version for which [Version.LostContent] is true.
+func (c *Config) hasErased() bool { return c.newest((*Version).LostContent) != nil }
 
 // ShownMD5 returns what reports show for the MD5 that a client of c states. If the sum may be that of an erased
 // content, the result is a placeholder, because a sum lets anybody test guesses of a password. c may be nil.

@@ -33,6 +33,7 @@ func oldMessage(message string, code phrase.Code) string {
 // It does not modify the present changes.
 func (w *Write) ToFormat8() bool {
 	w.Format8 = true
+	w.Seen = 0
 	w.Message, w.MessageCode = oldMessage(w.Message, w.MessageCode), ""
 	var ok bool
 	w.Changes, ok = changesInFormat8(w.Changes)

@@ -161,6 +161,9 @@ func (p *plan) change(c *Config, change *Change) (Outcome, error) {
 	if err := change.checkConditions(c.Key, gray, current); err != nil {
 		return Outcome{}, err
 	}
+	if err := p.write.checkNotSealedSince(c, change); err != nil {
+		return Outcome{}, err
+	}
 	if err := p.checkPromotion(c, change, current); err != nil {
 		return Outcome{}, err
 	}

@@ -79,6 +79,7 @@ type versionRecord struct {
 	WarningCode phrase.Code `json:"warningCode,omitempty"`
 	CopyOf      int64       `json:"copyOf,omitempty"`
 	Erased      bool        `json:"erased,omitempty"`
+	WasSealed   bool        `json:"wasSealed,omitempty"`
 	DataKey     string      `json:"dataKey,omitempty"`
 	Content     string      `json:"content,omitempty"`
 }
@@ -87,7 +88,7 @@ func (v *Version) record() versionRecord {
 	return versionRecord{
 		ID: v.ID, ConfigID: v.ConfigID, Number: v.Number, At: v.At, Op: v.Op, Gray: v.Gray, Attributes: v.Attributes(), Author: v.Author(),
 		Message: v.Message, MessageCode: v.MessageCode, Warning: v.Warning, WarningCode: v.WarningCode, CopyOf: v.CopyOf,
-		Erased: v.IsErased(), DataKey: v.DataKey, Content: v.Content,
+		Erased: v.IsErased(), WasSealed: v.wasSealed, DataKey: v.DataKey, Content: v.Content,
 	}
 }
 
@@ -95,7 +96,7 @@ func (v *Version) record() versionRecord {
 func (r *versionRecord) version() *Version {
 	v := &Version{
 		ID: r.ID, ConfigID: r.ConfigID, Number: r.Number, At: r.At, Op: r.Op, Gray: r.Gray, Message: r.Message, MessageCode: r.MessageCode,
-		Warning: r.Warning, WarningCode: r.WarningCode,
+		Warning: r.Warning, WarningCode: r.WarningCode, wasSealed: r.WasSealed,
 		CopyOf: r.CopyOf, DataKey: r.DataKey, Content: r.Content, attributes: unique.Make(r.Attributes), author: unique.Make(r.Author),
 	}
 	if r.Op != Deleted && !r.Erased {

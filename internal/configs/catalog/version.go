@@ -99,6 +99,9 @@ type Version struct {
 	attributes unique.Handle[Attributes]
 	author     unique.Handle[Author]
 	answers    atomic.Pointer[answers]
+	opening    atomic.Pointer[Opening]
+	isPlain    atomic.Bool  // it is known to have no sealed value
+	wasSealed  bool         // a [Seal] has made or changed it
 	escapes    atomic.Int64 // see snapshotSize; one more than their length, or 0 until it is known
 }
 

@@ -19,6 +19,8 @@ type Write struct {
 	// MessageCode becomes the [Version.MessageCode] of the new versions.
 	MessageCode phrase.Code `json:"messageCode,omitempty"`
 
+	// Seen is the newest version ID that the checks of the write have seen, or 0. A later [Seal] of a key refuses a publish of it.
+	Seen int64 `json:"seen,omitempty"`
 	// Adopt makes Author.Source the owner of the published keys that have no owner. Keys of
 	// another source change hands without it; see [Config.Source].
 	Adopt bool `json:"adopt,omitempty"`

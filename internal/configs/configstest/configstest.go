@@ -54,7 +54,11 @@ func (l *Log) Propose(_ context.Context, data []byte) (any, error) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	result := l.state.Apply(data, 0, 0)
+	apply := l.state.Apply
+	if command.Name(data) == configs.AddKeysCommand {
+		apply = l.state.Keyring().Apply
+	}
+	result := apply(data, 0, 0)
 	return result.Value, result.Err
 }
 

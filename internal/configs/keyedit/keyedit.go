@@ -33,6 +33,8 @@ const (
 type Edit struct {
 	Op         Op
 	Key, Value string
+	// IsSealed stores the Value as what [Batch.Seal] makes of it.
+	IsSealed bool
 }
 
 // Content is a version of a configuration, with the attributes that decide how its keys are read.
@@ -75,6 +77,8 @@ func (r *Refusal) Objection(name string) confirm.Objection {
 type Batch struct {
 	Edits  []Edit  // at least one
 	Source Content // of the copies
+	// Seal returns a sealed value for a text, which has the escapes of its place. Only edits with IsSealed need it.
+	Seal func(text string) (string, error)
 	// Progress, if it is not nil, gets the number of edits that are done.
 	Progress func(done int)
 
@@ -93,7 +97,7 @@ type Result struct {
 	BelowList []*Refusal
 }
 
-// Apply makes the edits in their order. Its error is a [*Refusal], a [*ChangedError], or that of ctx.
+// Apply makes the edits in their order. Its error is a [*Refusal], a [*ChangedError], or that of ctx or of [Batch.Seal].
 //
 // A later call, with a newer version, succeeds only if all named keys are as they were in the first call. So a
 // repetition never overwrites what somebody else has done to one of these keys.
@@ -128,6 +132,11 @@ func (b *Batch) apply(ctx context.Context, target Content, check func(*syntax.Fi
 		}
 		if err != nil {
 			return Result{}, &Refusal{e, err}
+		}
+		if e.IsSealed && e.Value != "" { // an empty value has nothing to hide
+			if after, _, err = after.Seal(e.Key, b.Seal); err != nil {
+				return Result{}, err
+			}
 		}
 		if after != w.file && e.Op != Delete {
 			if err := w.file.CheckNotBelowList(e.Key); err != nil {

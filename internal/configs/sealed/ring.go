@@ -73,7 +73,9 @@ func (r *Ring) With(keys ...Key) (*Ring, error) {
 	if len(next.keys) == len(r.Keys()) {
 		return r, nil
 	}
-	slices.SortFunc(next.keys, func(a, b Key) int { return cmp.Or(cmp.Compare(a.Created, b.Created), bytes.Compare(a.Secret, b.Secret)) })
+	slices.SortFunc(next.keys, func(a, b Key) int {
+		return cmp.Or(cmp.Compare(a.Created, b.Created), bytes.Compare(a.Secret, b.Secret))
+	})
 	return next, nil
 }
 

@@ -59,11 +59,25 @@ func (x *call) listenAsCaller(l *configs.Listener, known []configs.Known) (chang
 	isNew := c.configs.caller != x.caller
 	c.configs.caller = x.caller
 	c.mu.Unlock()
+	if isNew {
+		l.OpenAs(listenOpener{c, x.caller})
+	}
 	changed, err = l.Listen(x.ctx, x.permitted(l, known))
 	if isNew {
 		c.reviewListens(l)
 	}
 	return changed, err
+}
+
+// listenOpener has the permissions for the sealed values in the listens that a caller has made.
+type listenOpener struct {
+	client *client
+	caller auth.Caller
+}
+
+// MayOpen implements [catalog.Opener].
+func (o listenOpener) MayOpen(namespace, group, dataID string) bool {
+	return o.client.mayRead(o.caller, auth.SecretOf(namespace, group, dataID))
 }
 
 // reviewListens refuses and resumes listens by the current permissions. It returns the caller of the listens.
@@ -102,7 +116,11 @@ func (c *client) recheckListens() {
 	case caller.Rights() == nil && caller.Name() != "":
 		c.noteRefused(configResource(key), caller.Check(auth.Read, configResource(key)))
 	case caller.Rights() != nil && c.api.configs.Peek(key).Exists():
-		caller.Report(c.cause("listen"), auth.Read, configResource(key))
+		missing := configResource(key)
+		if name, isSealed := l.Unopened(key); isSealed && caller.May(auth.Read, missing) {
+			missing = secretResource(name)
+		}
+		caller.Report(c.cause("listen"), auth.Read, missing)
 	}
 }
 

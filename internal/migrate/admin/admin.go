@@ -106,6 +106,7 @@ type Server struct {
 	// Nacos 3.0 and 3.1. It may be nil.
 	ReadAsClient ClientReader
 	send         Caller
+	opensSealed  bool // see [Server.OpenSealed]
 	// lacksNamedReleases is true if the server did not know the path grayV3 when it was last asked.
 	lacksNamedReleases atomic.Bool
 

@@ -55,6 +55,8 @@ type Version struct {
 	storedSum string
 	// clearText is the decrypted text if Content is a cipher text of Nacos.
 	clearText string
+	// sealed has the parts of Content that the server stores sealed; see [Server.OpenSealed].
+	sealed []sealedPart
 }
 
 // Decrypted reports whether Content is the clear text of a version that Nacos stores encrypted. Such
@@ -69,7 +71,7 @@ func (v *Version) MD5() string { return cmp.Or(v.storedSum, checksum(v.Content))
 // published without a data key, so that text equals the cipher text that Nacos has made of it.
 func (v *Version) sameContent(other *Version) bool {
 	encrypts := func(a, b *Version) bool { return a.clearText != "" && a.clearText == b.Content && b.DataKey == "" }
-	return v.Content == other.Content && v.DataKey == other.DataKey || encrypts(v, other) || encrypts(other, v)
+	return v.Content == other.Content && v.DataKey == other.DataKey && slices.Equal(v.sealed, other.sealed) || encrypts(v, other) || encrypts(other, v)
 }
 
 func checksum(content string) string {

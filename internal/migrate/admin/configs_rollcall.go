@@ -85,7 +85,9 @@ func (s *Server) rollcallConfig(ctx context.Context, key Key) (Config, error) {
 	newest := answer.Version
 	c := Config{Versions: make(map[string]Version), Copied: answer.Author.Source == copySource, Revision: answer.Newest}
 	if answer.Gray == nil {
-		c.Versions[""] = versionOf(key, &answer.ConfigVersion)
+		if c.Versions[""], err = s.readVersion(ctx, key, &answer.ConfigVersion); err != nil {
+			return Config{}, err
+		}
 	}
 	for i := range answer.Releases {
 		if answer.Releases[i].Gray == nil {
@@ -96,7 +98,9 @@ func (s *Server) rollcallConfig(ctx context.Context, key Key) (Config, error) {
 		if err := s.get(ctx, operatorAPI+"/config", with(keyQuery(key), "gray", name), &gray); err != nil {
 			return Config{}, err
 		}
-		c.Versions[name] = versionOf(key, &gray.ConfigVersion)
+		if c.Versions[name], err = s.readVersion(ctx, key, &gray.ConfigVersion); err != nil {
+			return Config{}, err
+		}
 		c.Copied = c.Copied && gray.Author.Source == copySource
 		newest = max(newest, gray.Version)
 	}
@@ -143,7 +147,11 @@ func (s *Server) rollcallHistory(ctx context.Context, key Key) (past []Version, 
 				return nil, err
 			}
 		}
-		past = append(past, versionOf(key, &old.ConfigVersion))
+		version, err := s.readVersion(ctx, key, &old.ConfigVersion)
+		if err != nil {
+			return nil, err
+		}
+		past = append(past, version)
 	}
 	return past, nil
 }
@@ -177,25 +185,41 @@ func (v *Version) change() opsv1.ConfigChange {
 	return change
 }
 
+// changeTo returns the change that stores v at this server. values is for [Server.sealAnew].
+func (s *Server) changeTo(ctx context.Context, v *Version, values map[sealedText]string) (change opsv1.ConfigChange, err error) {
+	change = v.change()
+	change.Content, err = s.sealAnew(ctx, v, values)
+	return change, err
+}
+
 func (s *Server) rollcallWrite(ctx context.Context, changes []Change) error {
 	// Clients get a content with syntax errors from the other server as well.
 	request := opsv1.ConfigApply{Force: true}
 	for i := range changes {
 		c := &changes[i]
 		request.Source = c.label()
+		values := map[sealedText]string{}
 		for _, name := range Changed(c.Have, c.Want) {
 			have := c.Have.Versions[name]
 			want, wanted := c.Want.Versions[name]
 			if !wanted {
 				want = Version{Deleted: true, Gray: have.Gray}
 			}
-			change := want.change()
+			change, err := s.changeTo(ctx, &want, values)
+			if err != nil {
+				return err
+			}
 			change.ConfigKey = c.Key
 			change.IfVersion = &have.number
 			for n := range c.Past {
-				if name == "" {
-					change.Past = append(change.Past, c.Past[n].change())
+				if name != "" {
+					break
 				}
+				past, err := s.changeTo(ctx, &c.Past[n], values)
+				if err != nil {
+					return err
+				}
+				change.Past = append(change.Past, past)
 			}
 			request.Changes = append(request.Changes, change)
 			if name == "" && !c.Want.Exists() {

@@ -41,6 +41,9 @@ func (s *Server) PublishConfig(ctx context.Context, key Key, v *Version) error {
 }
 
 func (s *Server) nacosWrite(ctx context.Context, d dialect, c *Change) error {
+	if err := c.checkNotSealed(); err != nil {
+		return err
+	}
 	_, tenant, err := s.locate(ctx, d, c.Key)
 	if err != nil {
 		return err

@@ -151,6 +151,8 @@ type run struct {
 func Run(ctx context.Context, from, to *admin.Server, options Options) (Report, error) {
 	r := &run{Options: options, from: from, to: to, clients: make(map[string]*Client)}
 	r.report = Report{Changes: []Item{}, LeftOut: []Item{}, Compared: make(map[string]int)}
+	from.OpenSealed()
+	to.OpenSealed()
 	err := r.all(ctx)
 	r.report.LeftOut = r.withoutAccepted(r.report.LeftOut)
 	r.report.Unknown = r.withoutAccepted(r.report.Unknown)

@@ -86,7 +86,7 @@ func (r *Recorder) BackupMade(cause command.Cause, detail string) {
 
 // BackupWritten records a scheduled backup.
 func (r *Recorder) BackupWritten(file string) {
-	r.BackupMade(command.Cause{Kind: command.CauseRequest, Op: "scheduled backup"}, file)
+	r.BackupMade(command.Cause{Kind: command.CauseRequest, Op: history.ScheduledBackup}, file)
 }
 
 // RestoredAtStart records that the server has started from a backup.

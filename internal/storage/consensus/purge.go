@@ -243,14 +243,18 @@ func (s *snapshotStore) removeBefore(index uint64) (covered uint64, err error) {
 	return covered, datadir.SyncDir(s.dir)
 }
 
-// AwaitPurge waits until this member's files no longer have the data that earlier commands have erased, until an
-// attempt has failed, or until ctx ends. A purge continues in the background until it succeeds, even after a restart.
-func (l *Log) AwaitPurge(ctx context.Context) {
-	for p := &l.fsm.purge; p.due.Load() != 0 && p.failure.Load() == nil; {
+// AwaitPurge waits until this member's files no longer have the data that earlier commands have erased. It returns an error
+// if an attempt has failed, or ctx ends first. A purge continues in the background until it succeeds, even after a restart.
+func (l *Log) AwaitPurge(ctx context.Context) error {
+	for l.fsm.purge.due.Load() != 0 {
+		if err := l.PurgeFailure(); err != nil {
+			return err
+		}
 		if !sleep.For(ctx, lookEvery) {
-			return
+			return errors.New("it is still rewriting its files")
 		}
 	}
+	return nil
 }
 
 // PurgeFailure returns why erased data may still be in this member's files, or nil unless the latest attempt to remove it has failed.

@@ -78,7 +78,9 @@ func TestPurgeOfAStandaloneServer(t *testing.T) {
 			t.Fatalf("without an erasure, the secret is in %v, want the log and three snapshots", got)
 		}
 		r.propose(t, eraseSecret)
-		r.AwaitPurge(t.Context())
+		if err := r.AwaitPurge(t.Context()); err != nil {
+			t.Fatal(err)
+		}
 		if got := filesWithSecret(r.cfg); got != nil {
 			t.Errorf("after the wait, the secret is in %v", got)
 		}
@@ -127,8 +129,7 @@ func TestFailedPurgeIsReportedAndRepeated(t *testing.T) {
 			t.Fatal(err)
 		}
 		r.propose(t, eraseSecret)
-		r.AwaitPurge(t.Context())
-		if err := r.PurgeFailure(); err == nil || !strings.Contains(err.Error(), obstacle) {
+		if err := r.AwaitPurge(t.Context()); err == nil || !strings.Contains(err.Error(), obstacle) {
 			t.Errorf("got the failure %v, want one that names %s", err, obstacle)
 		}
 		if err := os.Remove(obstacle); err != nil {

@@ -151,6 +151,9 @@ func (f *Filter) indexTest() func(*index) bool {
 	actor := termsOf(f.Actor)
 	address := termsOf(registry.CanonicalIP(f.IP))
 	dataID := termsOf(f.DataID)
+	if f.DataID != "" && f.Trails {
+		dataID = append(dataID, termsOf(Exported, BackupMade, ConfigsSearched)...) // see [Record.mayHaveHad]
+	}
 	dataIDs := termsOf(f.DataIDs...)
 	service := f.serviceTerms(f.Service)
 	services := f.serviceTerms(f.Services...)

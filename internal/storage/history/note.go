@@ -145,7 +145,7 @@ func (r *Record) Peer() string {
 // AsksTrailFor reports whether f looks for records of a kind in the trails.
 func (f *Filter) AsksTrailFor(kind Kind) bool {
 	isSelected := len(f.Kinds) == 0 || slices.Contains(f.Kinds, kind)
-	return f.Trails && f.Service == "" && f.asksFor(kind) && isSelected && (f.DataID == "" || IsAboutConfig(kind))
+	return f.Trails && f.Service == "" && f.asksFor(kind) && isSelected && (f.DataID == "" || IsAboutConfig(kind) || isBulk(kind))
 }
 
 // SelectsCaller reports whether IP selects the requests that came from that address. It does so in the trails, which

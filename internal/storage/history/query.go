@@ -45,7 +45,7 @@ type Filter struct {
 	DataIDs []string `json:",omitempty"`
 	// Configs adds the records about configurations: the changes in Namespace and Group unless
 	// Service is set, and the fetches by the address IP. Without IP, fetches are added only if Kinds, Actor
-	// or DataID asks for them. DataID leaves out all other records.
+	// or DataID asks for them. DataID leaves out all other records, except for the exports and backups that may have had it.
 	Configs bool   `json:",omitempty"`
 	DataID  string `json:",omitempty"`
 	// Trails adds the records that only the trails still have. It also adds those of [AccessKinds], if Kinds,
@@ -194,7 +194,8 @@ func (f *Filter) matches(r *Record) bool {
 	case IsAboutConfig(e.Kind):
 		return f.matchesConfig(r)
 	case f.DataID != "":
-		return false
+		return r.mayHaveHad(f.Namespace) && f.Service == "" && f.IP == "" && f.ClientID == "" && (f.Actor == "" || f.Actor == e.Cause.Actor) &&
+			(len(f.Kinds) == 0 || slices.Contains(f.Kinds, e.Kind)) && (f.Visible == nil || f.Visible(e.Kind, e.Service))
 	case e.Kind == Lost && f.wantsLost():
 		return true
 	}
@@ -329,7 +330,10 @@ func (m *matcher) maybe(line []byte, h head) bool {
 	if IsAboutConfig(Kind(h.kind)) {
 		return m.configs && (len(m.dataIDs) == 0 || m.maybeDataID(line)) && bytes.Contains(line, m.configNeedle)
 	}
-	if m.onlyConfigs || m.ip != "" && !m.maybeIP(line) || len(m.services) > 0 && !m.maybeService(line) {
+	if m.onlyConfigs {
+		return isBulk(Kind(h.kind))
+	}
+	if m.ip != "" && !m.maybeIP(line) || len(m.services) > 0 && !m.maybeService(line) {
 		return false
 	}
 	for _, needle := range m.needles {

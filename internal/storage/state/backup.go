@@ -128,6 +128,17 @@ func (l *Log) saveReplaced() (saved consensus.BackupInfo, err error) {
 	return saved, err
 }
 
+// AutomaticBackups returns the paths of the earlier states that restores and upgrades have saved in the data directory.
+func (l *Log) AutomaticBackups() (paths []string) {
+	files, _ := os.ReadDir(l.cfg.Dir.Path(".")) // a directory that cannot be read also fails its purge
+	for _, file := range files {
+		if name := file.Name(); strings.HasPrefix(name, replacedPrefix) || strings.HasPrefix(name, "before-format-") {
+			paths = append(paths, filepath.Join(l.cfg.Dir.Location(), name))
+		}
+	}
+	return paths
+}
+
 func (l *Log) removeOldReplaced() {
 	files, _ := filepath.Glob(l.cfg.Dir.Path(replacedPrefix + "*")) // sorted by name, and thus by time
 	files = slices.DeleteFunc(files, func(path string) bool {

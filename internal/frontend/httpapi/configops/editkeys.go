@@ -50,6 +50,7 @@ func (a *API) editKeys(x *httpd.Exchange) (any, error) {
 		return nil, nil
 	}
 	e := &keyEditing{API: a, x: x, target: p.key(), options: p.options(), ifVersion: p.ifVersion()}
+	e.batch.Seal = func(text string) (string, error) { return a.store.SealValue(x.Context(), e.target, text, x.Caller()) }
 	if p.rule() != (catalog.Rule{}) || p.text("gray") != "" || p.text("version") != "" {
 		p.fail("POST /config/keys edits the current version for all clients, and accepts neither a gray release nor version; for a condition, use ifVersion")
 	}
@@ -87,7 +88,7 @@ func decodeEdits(body string) (edits []keyedit.Edit, from *opsv1.ContentSource, 
 	}
 	seen := map[string]bool{}
 	for i, wire := range request.Edits {
-		e := keyedit.Edit{Op: keyedit.Op(wire.Op), Key: wire.Key}
+		e := keyedit.Edit{Op: keyedit.Op(wire.Op), Key: wire.Key, IsSealed: wire.Seal}
 		switch hasValue := e.Op == keyedit.Set || e.Op == keyedit.Add; {
 		case !hasValue && e.Op != keyedit.Delete && e.Op != keyedit.Copy:
 			return nil, nil, refuse(400, "edits[%d].op: %.64q is not an operation; write set, add, delete or copy", i, wire.Op)
@@ -98,7 +99,7 @@ func decodeEdits(body string) (edits []keyedit.Edit, from *opsv1.ContentSource, 
 				"键“{key}”在本次操作中出现了两次，写法可能不同。", e.Key))
 		case hasValue && wire.Value == nil:
 			return nil, nil, refuse(400, `edits[%d].value is missing; write a string, or "" for an empty value`, i)
-		case !hasValue && wire.Value != nil:
+		case !hasValue && (wire.Value != nil || wire.Seal):
 			return nil, nil, refuse(400, "edits[%d]: %s takes no value", i, e.Op)
 		case hasValue:
 			e.Value = *wire.Value

@@ -6,6 +6,7 @@ import (
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/base/paging"
+	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -37,6 +38,10 @@ func (a *API) erase(x *httpd.Exchange) (any, error) {
 	}
 	answer := opsv1.ConfigErasure{
 		ConfigKey: opsv1.ConfigKey(request.Key), DryRun: options.DryRun, TotalDuplicates: len(erasure.Duplicates), Sites: a.deps.Reach().Upstream(),
+		Duplicates: wireDuplicates(erasure.Duplicates),
+	}
+	if !options.DryRun {
+		answer.Remains = wireRemains(a.store.AwaitPurges(x.Context()))
 	}
 	for _, v := range erasure.Versions {
 		answer.Versions = append(answer.Versions, opsv1.ConfigVersion{
@@ -44,12 +49,23 @@ func (a *API) erase(x *httpd.Exchange) (any, error) {
 			Author: wireAuthor(v.Author()), Message: v.Message, CopyOf: v.CopyOf,
 		})
 	}
-	for _, d := range paging.Slice(erasure.Duplicates, 0, maxDuplicates) {
-		answer.Duplicates = append(answer.Duplicates, opsv1.ConfigDuplicate{
+	return answer, nil
+}
+
+func wireDuplicates(all []catalog.Duplicate) (list []opsv1.ConfigDuplicate) {
+	for _, d := range paging.Slice(all, 0, maxDuplicates) {
+		list = append(list, opsv1.ConfigDuplicate{
 			ConfigKey: opsv1.ConfigKey(d.Config.Key), Version: d.Version.Number, Live: d.Config.Live(d.Version.GrayName()) == d.Version,
 		})
 	}
-	return answer, nil
+	return list
+}
+
+func wireRemains(all []configs.Remains) (list []opsv1.ContentRemains) {
+	for _, r := range all {
+		list = append(list, opsv1.ContentRemains{Server: r.Server, Unpurged: r.Unpurged, Copies: r.Copies})
+	}
+	return list
 }
 
 // versions reads the parameter versions, which may be repeated.

@@ -2,6 +2,8 @@ package configops
 
 import (
 	"io"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -72,6 +74,9 @@ func (a *API) events(x *httpd.Exchange) (any, error) {
 		return nil, opswire.NewRefusal(503, err)
 	}
 	defer leave()
+	if mirrored := p.list("mirror"); len(mirrored) > 0 {
+		defer a.store.NoteMirror(newMirror(x, mirrored))()
+	}
 	q := &queue{ready: make(chan struct{}, 1)}
 	defer a.store.Subscribe(configs.Subscriber{Changed: q.add, Erased: func([]catalog.Event) { q.add(nil) }, Reset: func() { q.add(nil) }})()
 
@@ -84,6 +89,17 @@ func (a *API) events(x *httpd.Exchange) (any, error) {
 		})
 	})
 	return nil, nil
+}
+
+// newMirror describes a reader that mirrors the configurations of some namespaces, or of "*".
+func newMirror(x *httpd.Exchange, namespaces []string) *configs.Mirror {
+	for i := range namespaces {
+		namespaces[i] = strings.Clone(namespaces[i])
+	}
+	caller := x.Caller()
+	return &configs.Mirror{Address: x.Client().String(), Copies: func(key catalog.Key) bool {
+		return (slices.Contains(namespaces, "*") || slices.Contains(namespaces, key.Namespace)) && caller.May(auth.Read, resource(key))
+	}}
 }
 
 // follow writes the selected events until the server stops or the reader's login ends.

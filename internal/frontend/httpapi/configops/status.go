@@ -102,6 +102,7 @@ func (a *API) health(x *httpd.Exchange) (any, error) {
 	if lost := stats.LostRollbacks; lost.Count > 0 {
 		answer.LostRollbacks = &opsv1.LostRollbacks{Count: lost.Count, Last: opsv1.ConfigKey(lost.Last), Time: lost.At}
 	}
+	answer.SealingKeys = len(a.store.Keyring().Keys())
 	answer.UnencryptedTotal = stats.Unencrypted
 	for _, key := range a.store.Unencrypted(defaultPage) {
 		answer.Unencrypted = append(answer.Unencrypted, opsv1.ConfigKey(key))
@@ -110,6 +111,7 @@ func (a *API) health(x *httpd.Exchange) (any, error) {
 	for _, refusal := range r.Refusals {
 		answer.Refused = append(answer.Refused, opsv1.RefusedRead{
 			ConfigKey: opsv1.ConfigKey(refusal.Key), User: refusal.User, Address: refusal.Address, Time: refusal.At, Count: refusal.Count,
+			SealedFor: opsv1.ConfigKey(refusal.SealedFor),
 		})
 	}
 	return answer, nil

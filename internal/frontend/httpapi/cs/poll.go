@@ -98,6 +98,7 @@ func (c call) poll() error {
 	}
 	client := c.reader()
 	client.Program = x.UserAgent()
+	client.Opener = x.Caller()
 	asSent := c.resolveNulls(keys)
 	keys, forbidden := c.splitForbidden(keys, &client)
 	if len(forbidden) > 0 {

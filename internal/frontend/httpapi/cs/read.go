@@ -3,6 +3,7 @@ package cs
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/auth"
@@ -24,6 +25,14 @@ func (c call) reader() catalog.Client {
 	return client
 }
 
+// requestOpener is the caller of a request as a [catalog.Opener]. Unlike that caller, it needs no allocation.
+type requestOpener struct{ x *httpd.Exchange }
+
+// MayOpen implements [catalog.Opener].
+func (o requestOpener) MayOpen(namespace, group, dataID string) bool {
+	return o.x.Caller().MayOpen(namespace, group, dataID)
+}
+
 // read answers with the version that the caller gets.
 func (c call) read() error {
 	key, client, err := c.readRequest()
@@ -43,7 +52,14 @@ func (c call) read() error {
 			return err
 		}
 	}
+	client.Opener = requestOpener{c.x}
 	found, err := c.Store.Read(c.x.Context(), key, &client)
+	if secret, ok := errors.AsType[*configs.SecretError](err); ok {
+		if c.x.Require(auth.Read, auth.SecretOf(secret.For.Namespace, secret.For.Group, secret.For.DataID)) {
+			return c.read() // it was granted just now
+		}
+		return errAnswered
+	}
 	switch {
 	case err != nil:
 		return err

@@ -30,6 +30,7 @@ func (c call) publish() error {
 	} else if tag := c.param("tag"); tag != "" {
 		change.Gray = &catalog.Rule{Tag: tag}
 	}
+	c.Store.TranslateCondition(&change, requestOpener{c.x})
 	if _, err := c.Store.WriteOne(c.x.Context(), change, c.author()); err != nil {
 		return err
 	}
