@@ -37,7 +37,7 @@ func testUndo(t *testing.T, chromium context.Context) {
 	p.click("dialog footer button:enabled", "Undo these changes")
 	p.see("dialog .fault", "the preview is outdated")
 	p.see("dialog .preview li:has(.fresh)", "new.yaml")
-	p.see("dialog .banner.bad", "that clients listen to")
+	p.see("dialog label:has([name=accept])", "which clients listen to")
 	p.see("dialog .banner.warn", "no longer find them: <b>weather</b>")
 	p.until(`!document.querySelector('dialog form').checkValidity()`)
 	expectContent(t, s, "dataId=orders.yaml", "pool: 20")
