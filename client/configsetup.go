@@ -25,7 +25,9 @@ func ConfigSetup(options []Option) (configwire.Setup, error) {
 	s.Refresh = c.refresh
 	c.auth = auth.NewForConfigs(c.cfg.credentials, httpmode.NewLogin(c.callerConfig()))
 	if c.cfg.protocol != HTTP {
-		s.GRPC = grpcmode.NewConfigs(c.grpcConfig())
+		cfg := c.grpcConfig()
+		cfg.Tenant = c.cfg.namespace
+		s.GRPC = grpcmode.NewConfigs(cfg)
 	}
 	if c.cfg.protocol != GRPC {
 		s.HTTP = httpmode.NewConfigs(c.callerConfig())

@@ -169,7 +169,9 @@ func (c *conn) introduce(ctx context.Context) ([]string, error) {
 	if err != nil {
 		return nil, broken(c.address, err)
 	}
-	setup := grpcv2.SetupRequest{ClientVersion: agent + version.Core(version.Text()), Labels: c.cfg.labels(), Abilities: []string{grpcv2.AbilityFuzzyWatch}}
+	setup := grpcv2.SetupRequest{
+		ClientVersion: agent + version.Core(version.Text()), Tenant: c.cfg.Tenant, Labels: c.cfg.labels(), Abilities: []string{grpcv2.AbilityFuzzyWatch},
+	}
 	if err := c.stream.SendMsg(c.payload(grpcv2.ConnectionSetup, setup.Append(nil), nil)); err != nil {
 		return nil, broken(c.address, err)
 	}
