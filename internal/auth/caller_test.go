@@ -33,6 +33,23 @@ func TestZeroCallerMayDoNothing(t *testing.T) {
 	}
 }
 
+func TestExpiredLoginIsNoMissingPermission(t *testing.T) {
+	r := newRig(t)
+	a := r.authorizer()
+	caller, refusal := a.Authorize(Credentials{Token: r.login(t, "root", "root-password").Token}, Access{})
+	if refusal != nil {
+		t.Fatal(refusal)
+	}
+	caller.id.expires = 1 // as for a session with an ID
+	for range persistentCount {
+		r.time = r.time.Add(persistentTime)
+		caller.Report(command.Cause{From: netip.MustParseAddr(office)}, Read, Resource{Namespace: "dev", Name: "orders"})
+	}
+	if got := a.Problems(); len(got) != 1 || !strings.Contains(got[0].Cause.EN, "has expired") || strings.Contains(got[0].Summary.EN, "permission") {
+		t.Errorf("got %+v, want one problem that says that the login has expired", got)
+	}
+}
+
 func TestPasswordChange(t *testing.T) {
 	r := newRig(t)
 	apply(t, r.dir, &MapCertificate{Subject: "CN=eve", User: "eve"})
