@@ -124,10 +124,11 @@ func testRenderPage(t *testing.T, binary string) {
 		"client_body_temp_path t; proxy_temp_path t; fastcgi_temp_path t; scgi_temp_path t; uwsgi_temp_path t; }")
 	local := strings.NewReplacer("/etc/nginx/conf.d/", "", "/etc/nginx/", "", "/etc/haproxy/", "", "rollcall render", binary+" render --once",
 		"nginx -t", tooltest.Path(t, "nginx")+" -p . -c nginx.conf -t", "haproxy -c", tooltest.Path(t, "haproxy")+" -c",
+		" --pid-file /run/nginx.pid", "", " --pid-file /run/haproxy.pid", "",
 		"nginx -s reload", "cat orders.conf > loaded", "systemctl reload haproxy", "cat haproxy.cfg > loaded")
 	haproxy := local.Replace(blockOfPage(t, "render.md", "rollcall render --config"))
 	for command, want := range map[string]string{
-		local.Replace(blockOfPage(t, "render.md", "rollcall render /etc")): "server 127.0.0.1:8081 weight=100;", haproxy: "listen orders",
+		local.Replace(blockOfPage(t, "render.md", "rollcall render /etc/nginx/orders.tmpl /etc")): "server 127.0.0.1:8081 weight=100;", haproxy: "listen orders",
 	} {
 		if got := pasteInto(t, dir, s.admin, command+"cat loaded"); !strings.Contains(got, want) {
 			t.Errorf("%s: got %q, want %q in it", command, got, want)
@@ -162,7 +163,7 @@ func testNginxInProduction(t *testing.T, binary string) {
 		"ROLLCALL_TOKEN_FILE=" + filepath.Join(p.home, "proxy-token"), "HOME=" + t.TempDir(), "PATH=" + (&server{binary: binary}).path(),
 	})
 	e.start()
-	p.await("rollcall why orders", `render:proxy.conf`)
+	p.await("rollcall why orders", `render:.*/proxy.conf`)
 	awaitAnswer(t, "http://"+e.address+"/notice.txt", "Open\n")
 	awaitAll, stopCalls := callConstantly(t, "http://"+e.address+"/", len(providers))
 	defer stopCalls() // before the clean-up, which stops the restarted providers first
@@ -188,7 +189,7 @@ func testNginxInProduction(t *testing.T, binary string) {
 		awaitAll()
 		if !isKilled {
 			isKilled = true
-			p.killMemberOf("render:proxy.conf")
+			p.killMemberOf("render:.*/proxy.conf")
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/naming/replica"
 	"github.com/rollcall-registry/rollcall/internal/notify"
+	"github.com/rollcall-registry/rollcall/internal/problem/renders"
 	"github.com/rollcall-registry/rollcall/internal/problem/triage"
 	"github.com/rollcall-registry/rollcall/internal/sites"
 	"github.com/rollcall-registry/rollcall/internal/storage/audit"
@@ -33,6 +34,7 @@ type domains struct {
 	notifyState  *notify.State
 	triageState  *triage.State
 	mustRun      *triage.Marks
+	renderState  *renders.State
 	siteState    *sites.State
 	inForce      *settingsInForce
 }
@@ -69,6 +71,7 @@ func newDomains(cfg Config, clock *health.Clock, clustered bool) domains {
 	d.notifyState = notify.NewState()
 	d.triageState = triage.NewState(d.audit.ProblemDecided)
 	d.mustRun = triage.NewMarks(d.audit.ProblemDecided)
+	d.renderState = &renders.State{}
 	d.table = state.Table{
 		{Section: "sites", Prefix: sites.CommandPrefix, Commands: sites.CommandNames(), Secret: true, FSM: d.siteState},
 		{Section: "accounts", Prefix: auth.CommandPrefix, Commands: auth.CommandNames(), Secret: true, FSM: accounts},
@@ -79,6 +82,7 @@ func newDomains(cfg Config, clock *health.Clock, clustered bool) domains {
 		{Section: "triage", Prefix: triage.CommandPrefix, Commands: triage.CommandNames(), Bookkeeping: true, FSM: d.triageState},
 		{Section: "must-run", Prefix: triage.MarkPrefix, Commands: triage.MarkCommandNames(), FSM: d.mustRun},
 		{Section: "deleted", Prefix: deleted.CommandPrefix, Commands: deleted.CommandNames(), Secret: true, Bookkeeping: true, FSM: d.deleted},
+		{Section: "renders", Prefix: renders.CommandPrefix, Commands: renders.CommandNames(), Bookkeeping: true, FSM: d.renderState},
 		{Commands: registry.CommandNames(), NameOf: registry.CommandName, FSM: services},
 	}
 	return d

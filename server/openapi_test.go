@@ -222,6 +222,7 @@ func TestOpenAPIAnswers(t *testing.T) {
 	c.call(200, "POST /notify/test", "", "")
 	c.call(200, "POST /silences", "kind=member-*&for=1h&reason=upgrade", "")
 	c.call(200, "POST /silences", "namespace=test&daily=22:00-06:00&zone=UTC&reason=night", "")
+	c.call(200, "POST /renders", "", `{"file":"/etc/a.conf","address":"10.0.0.7","run":"1"}`)
 	c.call(200, "DELETE /silences/{id}", "id=1", "")
 	c.call(200, "PUT /must-run", "application=orders", "")
 	c.call(200, "DELETE /must-run", "application=orders", "")

@@ -27,7 +27,8 @@ func (s *Server) problemSources(c *components) []problem.Source {
 		c.keeper.Problems, c.backups.Problems, func() []problem.Problem { return slices.Clone(ofRestore) },
 		func() []problem.Problem { return s.aloneProblems(c.workers) },
 		c.memberWarner.Problems, c.notifier.Problems, c.site.Problems, c.capacity().Problems, late.Problems,
-		monitoring.AuditProblems(c.trail), s.containerProblems(c), c.rollouts.Problems, c.configs.RejectionProblems, c.grpc.RefusalProblems,
+		monitoring.AuditProblems(c.trail), s.containerProblems(c), c.rollouts.Problems,
+		c.renders.Without(c.configs.RejectionProblems), c.renders.Without(c.grpc.RefusalProblems),
 	}
 	if c.copier != nil {
 		sources = append(sources, c.copier.Problems)
@@ -47,9 +48,10 @@ func (c *workers) warner() monitoring.Warner {
 	return monitoring.Warner{Dir: c.dir, Log: c.log, Configs: c.configs, Node: c.node, Restarts: &monitoring.Restarts{}, Certs: c.certs, Authorizer: c.users.required}
 }
 
-func (s *Server) newProblemMonitor(c *workers, ownView, all problem.Source) *detect.Monitor {
+func (s *Server) newProblemMonitor(c *alerting, ofMembers, all problem.Source) *detect.Monitor {
+	ownView := func() []problem.Problem { return slices.Concat(ofMembers(), c.renders.Problems()) }
 	cfg := detect.Config{
-		Registry: c.core, Configs: c.configs, OwnView: ownView, Source: all,
+		Registry: c.core, Configs: c.configs, OwnView: ownView, OwnEnds: c.renders.Ends, Source: all,
 		Silence: c.silenceOf, Resolutions: c.triageState.Resolutions, MustRun: c.mustRun.Since,
 		Members: c.others(), HasLeader: c.log.HasLeader, PrimaryOf: c.siteState.PrimaryOf, IsSuperseded: c.mcp.IsSuperseded,
 		Storage: savedProblems(c.dir.Path(problemsFile)), ReconnectTime: s.cfg.Recovery.ReconnectTime,

@@ -267,6 +267,8 @@ type AddressChange struct {
 	Awaited []InterruptedInstance `json:"awaited,omitempty"`
 	// Refusals is set in the dry run of a drain. It has the proxies that still call instances which are drained already.
 	Refusals []ProxyRefusal `json:"refusals,omitempty"`
+	// Unwatched is set for a drain. It has the files that may keep its instances, because their `rollcall render` has gone.
+	Unwatched []ProxyRefusal `json:"unwatched,omitempty"`
 	// Objections has all objections in a dry run, and otherwise those that the request has accepted.
 	Objections []Objection `json:"objections,omitempty"`
 	// Callers is set if the request had wait=auto or wait=push.

@@ -129,10 +129,10 @@ type Callers struct {
 	Shortened bool `json:"shortened,omitempty"`
 }
 
-// ProxyRefusal is a `rollcall render` that has refused the new list of a service, so that its program still calls a
+// ProxyRefusal is a `rollcall render` that has not taken the new list of a service, so that its program still calls a
 // drained instance.
 type ProxyRefusal struct {
-	// Address is that of its machine, and File the name of its file.
+	// Address is that of its machine, and File the path of its file.
 	Address  string         `json:"address"`
 	File     string         `json:"file"`
 	Instance ClientInstance `json:"instance"`

@@ -3,7 +3,7 @@ package opsv1
 // CommandApp is the application name and the User-Agent of the commands.
 const CommandApp = "rollcall-cli"
 
-// RenderAppPrefix begins the application name of `rollcall render`. The name of its file follows.
+// RenderAppPrefix begins the application name of `rollcall render`. The path of its file follows.
 const RenderAppPrefix = "render:"
 
 // MirrorApp is the application name with which `rollcall mirror` subscribes and registers. The mirror

@@ -87,6 +87,8 @@ type Incident struct {
 	// the only one.
 	Services      []Service `json:"services,omitempty"`
 	TotalServices int       `json:"totalServices,omitempty"`
+	// Resolvable is true for a problem without an incident that can be resolved.
+	Resolvable bool `json:"resolvable,omitempty"`
 	// Hosts has addresses of lost instances, or that of a member.
 	Hosts []string `json:"hosts,omitempty"`
 	// Changed has versions that were published before the failure. The evidence is too weak to advise their rollback.

@@ -10,6 +10,9 @@ type SilenceScope struct {
 	// Host selects the problems whose lost instances were all at this address, and those of a member there.
 	Host string `json:"host,omitempty"`
 	Kind string `json:"kind,omitempty"`
+	// Problem is the incident of a problem, or its ID if it has none. If it is set, the silence covers only that problem, and only
+	// until it gets more severe.
+	Problem string `json:"problem,omitempty"`
 }
 
 // Silence keeps problems from being sent. It is the answer of POST /rollcall/v1/silences.

@@ -43,10 +43,21 @@ const (
 // startProxy starts a proxy at 127.22.0.n. Its folder is the same for each n.
 func (w *workplace) startProxy(n byte, template string, flags ...string) *proxy {
 	w.t.Helper()
+	return w.startProxyVia(n, "", template, flags...)
+}
+
+// startProxyVia names the file through a link to its folder, unless link is empty.
+func (w *workplace) startProxyVia(n byte, link, template string, flags ...string) *proxy {
+	w.t.Helper()
 	w.write(fmt.Sprint(n, "/proxy.tmpl"), template)
 	dir := filepath.Join(w.dir, fmt.Sprint(n))
+	if link != "" {
+		if err := os.Symlink(".", filepath.Join(dir, link)); err != nil {
+			w.t.Fatal(err)
+		}
+	}
 	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 22, 0, n)}}
-	args := []string{"render", filepath.Join(dir, "proxy.tmpl"), filepath.Join(dir, "proxy.conf"), "--check", proxyCheck, "--reload", proxyReload}
+	args := []string{"render", filepath.Join(dir, "proxy.tmpl"), filepath.Join(dir, link, "proxy.conf"), "--check", proxyCheck, "--reload", proxyReload}
 	p := &proxy{dir: dir, lasting: startProcess(w.t, Process{Args: append(args, flags...), Environ: w.with("DIR=" + dir).environ, Dial: dialer.DialContext})}
 	p.stop = sync.OnceValue(p.interrupt)
 	w.t.Cleanup(func() {
@@ -56,6 +67,8 @@ func (w *workplace) startProxy(n byte, template string, flags ...string) *proxy 
 	})
 	return p
 }
+
+func (p *proxy) path() string { return filepath.Join(p.dir, "proxy.conf") }
 
 func (p *proxy) read(name string) string {
 	content, _ := os.ReadFile(filepath.Join(p.dir, name)) // a missing file counts as empty
@@ -125,7 +138,7 @@ func TestRenderOnce(t *testing.T) {
 		`{{instances "orders"}} {{hosts "DEFAULT_GROUP@@orders"}} {{count "orders"}}`: "[127.0.0.1:81] [127.0.0.1:81 a.example.com:80] 1",
 		`{{if count "none"}}{{instances "none"}}{{else}}down{{end}}`:                  "down",
 		`{{range instances "orders"}}{{.Meta "none" 5}}{{end}}`:                       "5",
-		`{{config "G/raw.txt"}}`: `{{count "orders"}}`,
+		`{{config "prod/G/raw.txt"}}`:                                                 `{{count "orders"}}`,
 	} {
 		w.write("t", template)
 		w.run("render --once @t @out", exitOK, "updated")
@@ -147,6 +160,10 @@ func TestRenderOnce(t *testing.T) {
 		{"\n" + `{{config "none"}}`, exitFailed, "t:2:"},
 		{`{{range instances "none"}}{{else}}down{{end}}`, exitFailed, `write {{if count "none"}}`},
 		{`{{instances "orders" "v=3"}}`, exitFailed, `write {{if count "orders" "v=3"}}`},
+		{`{{instances "G/orders"}}`, exitFailed, `write "G@@orders"`},
+		{`{{instances "orders" "version"}}`, exitFailed, "is not a filter"},
+		{`{{services "none*"}}`, exitFailed, "no service has a matching instance"},
+		{`{{services "*@@orders"}}`, exitFailed, "the group cannot have a *"},
 		{`{{hosts "none"}}`, exitFailed, "service none has no available instance\n"},
 	} {
 		w.write("t", tt.template)
@@ -230,13 +247,13 @@ func TestRenderRefusesAVersion(t *testing.T) {
 	p := w.startProxy(1, `{{config "o.txt"}} `+ordersList)
 	w.await("config status o.txt", "Up to date: 1 of 1")
 	w.pipe("bad", "config publish o.txt --wait", exitFailed, "1 of 1 client refused version 2")
-	w.run("config status o.txt", exitOK, "Up to date: 0 of 1", "render:proxy.conf", "refused version 2; the client's log says why")
+	w.run("config status o.txt --wide", exitOK, "Up to date: 0 of 1", "render:"+p.path(), "refused version 2; the client's log says why")
 	w.run("register orders 127.0.0.1:82", exitOK)
 	p.awaitLoaded("v1 81 82 ")
 	w.run("drain --wait 1ms orders 127.0.0.1:81", exitOK)
 	p.awaitLoaded("v1 82 ")
 	p.waitFor("hunter2")
-	problems := w.await("problems", "The file proxy.conf at 127.22.0.1 is out of date", "refused version 2")
+	problems := w.await("problems", "The file "+p.path()+" at 127.22.0.1 is out of date", "refused version 2")
 	if strings.Contains(problems, "hunter2") || strings.Contains(problems, "again and again") {
 		t.Errorf("the problems have more than the refusal:\n%s", problems)
 	}
@@ -299,7 +316,8 @@ func TestOneRefusingCanaryHoldsUpARollout(t *testing.T) {
 	var proxies []*proxy
 	var addresses []string
 	for n := range byte(4) {
-		proxies = append(proxies, w.startProxy(n+1, `{{config "o.txt"}}`))
+		// The proxies of a fleet have one path, and so are one application. The server learns only the end of a long path.
+		proxies = append(proxies, w.startProxyVia(n+1, strings.Repeat("x", 240), `{{config "o.txt"}}`))
 		addresses = append(addresses, fmt.Sprint("127.22.0.", n+1))
 	}
 	w.await("config status o.txt", "Up to date: 4 of 4")
@@ -357,7 +375,7 @@ func TestRenderKeepsTheLastList(t *testing.T) {
 	w := newRenderPlace(t, 81)
 	p := w.startProxy(1, `{{range instances "stock"}}{{.Port}} {{end}}`+ordersList)
 	p.waitFor("service stock has no available instance")
-	w.await("why orders", "render:proxy.conf", "the client refused the list") // although the template fails before it names orders
+	w.await("why orders", "render:"+p.path(), "the client refused the list") // although the template fails before it names orders
 	w.run("register stock 127.0.0.1:91", exitOK)
 	p.awaitLoaded("91 81 ")
 	w.run("deregister stock 127.0.0.1:91", exitOK)
@@ -402,7 +420,7 @@ func TestDrainWaitsForRender(t *testing.T) {
 	other.write("1/broken", "")
 	const refusal = "`rollcall render` has refused the new list for "
 	w.run("drain 127.0.0.1:82", exitFailed, refusal, "proxy.conf", "127.22.0.1", "the drain stays active", "--accept 'stale-proxy ")
-	w.run("why orders", exitOK, "1 refused the list", "render:proxy.conf, the client refused the list")
+	w.run("why orders", exitOK, "1 refused the list", "proxy.conf, the client refused the list")
 	w.run("drain orders 127.0.0.1:82", exitFailed, refusal)
 	w.run("drain --wait 1ms orders 127.0.0.1:82", exitFailed, refusal)
 	w.run("drain --wait 1ms --keep 127.0.0.1:82", exitFailed, refusal)
@@ -415,7 +433,7 @@ func TestDrainWaitsForRender(t *testing.T) {
 			t.Errorf("%s: got %d %s, want %d", query, status, body, want)
 		}
 	}
-	w.await("problems", "The file proxy.conf at 127.22.0.1 is out of date", "refused the list of orders")
+	w.await("problems", "The file "+p.path()+" at 127.22.0.1 is out of date", "refused the list of orders")
 
 	// A new run does not know what its program has loaded.
 	p.stop()
@@ -447,7 +465,7 @@ func TestHangingReloadFailsADrain(t *testing.T) {
 	p := w.startProxy(1, ordersList)
 	p.awaitLoaded("81 82 ")
 	w.write("1/hangs", "")
-	w.run("drain --wait 0s 127.0.0.1:81", exitOK)
+	w.run("drain --wait 1ms 127.0.0.1:81", exitFailed, "has not confirmed the new list", p.path(), "--accept 'stale-proxy ")
 	w.await("drain --wait 1ms 127.0.0.1:81", "has refused the new list")
 	w.remove("1/hangs")
 	w.await("why orders", "acknowledged")
@@ -477,6 +495,7 @@ func TestRenderOverHTTP(t *testing.T) {
 	p.awaitLoaded("v1 81 ")
 	w.await("config status o.txt", "Up to date: 1 of 1")
 	w.pipe("bad", "config publish o.txt --wait-timeout 3s", exitFailed)
+	w.await("problems", "The file "+p.path()+" at 127.22.0.1 is out of date", "refused version 2")
 	w.pipe("v3", "config publish o.txt", exitOK)
 	w.run("register orders 127.0.0.1:82", exitOK)
 	p.awaitLoaded("v3 81 82 ")

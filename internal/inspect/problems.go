@@ -76,6 +76,7 @@ func wireFirst[E, W any](list []E, limit int, wire func(E) W) []W {
 func wireIncident(incident problem.Incident) opsv1.Incident {
 	services := incident.Services()
 	out := opsv1.Incident{Problem: wireProblem(incident.Lead()), TotalServices: len(services), Hosts: incident.Lead().Hosts}
+	out.Resolvable = incident.Lead().Occurrence != ""
 	out.Services = wireFirst(services, maxIncidentServices, func(s problem.Service) opsv1.Service { return wireService(serviceKey(&s)) })
 	for i := range incident.Lead().Changed {
 		out.Changed = append(out.Changed, wireVersion(&incident.Lead().Changed[i]))

@@ -13,6 +13,7 @@
 //   - activesettings: the leader activates settings. Another member notes since when its own settings differ.
 //   - backups: the leader writes backups, and rehearses a restore. Another member follows the leader's status.
 //   - notify: the leader sends to each target. Another member sends all-clears for problems that it reported without the log.
+//   - rendered files: the leader collects which commands have reported, and marks the others as lost.
 //   - sites: the leader copies from the primary, and watches the other sites. On a former primary, another member looks for its
 //     successor.
 //   - unused Dubbo revisions: the leader ages and removes them.

@@ -49,8 +49,8 @@ type Problem struct {
 	// Command is a command line that mends or explains the problem; may be empty.
 	Command string `json:"command,omitempty"`
 
-	// Occurrence is set for a problem of the server that may be intended, so that an administrator can resolve it.
-	// It is different each time that the state arises, and a resolution ends only that occurrence. Accept is then
+	// Occurrence is set for a problem of the server or of a file that may be intended, so that somebody can resolve it.
+	// It is different each time that the state arises, and a resolution ends only that occurrence. Accept, if set, is then
 	// called at the reporting member, whose source must stop returning the problem. Accept must not block.
 	Occurrence string `json:"occurrence,omitempty"`
 	Accept     func() `json:"-"`
@@ -105,6 +105,9 @@ type Problem struct {
 	// a problem of a member, it has the member's host.
 	Hosts []string `json:"hosts,omitempty"`
 
+	// File is the file of the `rollcall render` whose refusal the member has seen. Hosts then has its address.
+	File string `json:"-"`
+
 	// Callers is the same for all entries of an incident. Sources leave it zero.
 	Callers Callers `json:"-"`
 	// Opened is when the problem entered the list of this member. Sources leave it zero.
@@ -144,9 +147,9 @@ func (p *Problem) HasRelapsed() bool { return p.Failures > 1 }
 func (p *Problem) IsCalm() bool { return p.Recovering && !p.HasRelapsed() }
 
 // App returns the name of the application. A service for which none is known is its own application.
-// The entry for unlisted services has none, because it stands for many.
+// The entry for unlisted services has none, because it stands for many. Nor has a file that only happens to contain Service.
 func (p *Problem) App() string {
-	if p.Application == "" && p.Service != nil && p.Kind != opsv1.KindServicesUnlisted {
+	if p.Application == "" && p.Service != nil && p.Kind != opsv1.KindServicesUnlisted && p.Kind != opsv1.KindUpdateRefused {
 		return p.Service.Name
 	}
 	return p.Application

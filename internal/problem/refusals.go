@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	// refusalPatience is how long a refusal must last to be a problem. It covers the first repeats of a reload, and the abort of
+	// RefusalPatience is how long a refusal must last to be a problem. It covers the first repeats of a reload, and the abort of
 	// a rollout.
-	refusalPatience = 30 * time.Second
+	RefusalPatience = 30 * time.Second
 	// maxRefusals limits the problems of one call of [OfRefusals].
 	maxRefusals = 100
 )
@@ -30,7 +30,7 @@ type Refusal struct {
 // OfRefusals returns the problems of the refusals that have lasted. A client has one for its versions and one for its lists in
 // each namespace, because one fault makes it refuse all. The problem names the oldest refusal.
 func OfRefusals(refusals []Refusal, now time.Time) (list []Problem) {
-	refusals = slices.DeleteFunc(refusals, func(r Refusal) bool { return now.Sub(r.Since) < refusalPatience })
+	refusals = slices.DeleteFunc(refusals, func(r Refusal) bool { return now.Sub(r.Since) < RefusalPatience })
 	slices.SortFunc(refusals, func(a, b Refusal) int { return cmp.Or(a.Since.Compare(b.Since), strings.Compare(a.name(), b.name())) })
 	seen := map[string]bool{}
 	for i := 0; i < len(refusals) && len(list) < maxRefusals; i++ {
@@ -58,23 +58,44 @@ func (r *Refusal) subject() string {
 
 func (r *Refusal) problem() Problem {
 	p := Problem{
-		Kind: opsv1.KindUpdateRefused, Subject: r.subject(), Severity: Warning, Since: r.Since, Bad: refusalPatience,
+		Kind: opsv1.KindUpdateRefused, Subject: r.subject(), Severity: Warning, Since: r.Since, Bad: RefusalPatience,
 		Config: r.Config, Service: r.Service, Hosts: []string{r.Address},
 		Summary: Textf("The client %.100s at %.100s cannot apply an update.", "%.100[2]s 上的客户端 %.100[1]s 无法应用更新。", cmp.Or(r.App, "-"), r.Address),
 		Advice:  Textf("The client's log says why.", "原因见该客户端的日志。"),
 	}
 	if file, ok := strings.CutPrefix(r.App, RenderAppPrefix); ok {
-		p.Summary = Textf("The file %.100s at %.100s is out of date.", "%.100[2]s 上的文件 %.100[1]s 未能更新。", file, r.Address)
+		p.File = file
+		p.Summary = Textf("The file %.256s at %.100s is out of date.", "%.100[2]s 上的文件 %.256[1]s 未能更新。", file, r.Address)
 		p.Advice = Textf("The log of rollcall render on that machine says why.", "原因见该机器上 rollcall render 的日志。")
 	}
 	if c := r.Config; c != nil {
-		p.Cause = Textf("The client has refused version %d of %s.", "客户端拒绝了 %[2]s 的版本 %[1]d。", c.Version, ConfigName(*c))
+		p.Cause = RefusedVersion(*c)
 		p.Command = cmdline.Format("config status", ScopeFlags(c.Namespace, c.Group), c.DataID)
 		return p
 	}
 	s := r.Service
-	p.Cause = Textf("The client has refused the list of %s in namespace %s, so its calls may reach instances that have left.",
-		"客户端拒绝了服务 %s（命名空间 %s）的列表，请求可能仍会发往已下线的实例。", s.Name, s.Namespace)
+	p.Application = s.Name
+	p.Cause = RefusedList(*s)
 	p.Command = cmdline.Format("why", ScopeFlags(s.Namespace, s.Group), s.Name)
 	return p
+}
+
+// RefusedVersion is the cause of a problem whose client has refused a version.
+func RefusedVersion(c Config) Text {
+	return Textf("The client has refused version %d of %s.", "客户端拒绝了 %[2]s 的版本 %[1]d。", c.Version, ConfigName(c))
+}
+
+// RefusedList is the cause of a problem whose client has refused the list of a service.
+func RefusedList(s Service) Text {
+	return Textf("The client has refused the list of %s in namespace %s, so its calls may reach instances that have left.",
+		"客户端拒绝了服务 %s（命名空间 %s）的列表，请求可能仍会发往已下线的实例。", s.Name, s.Namespace)
+}
+
+// File is a file of `rollcall render` with the instances of a service.
+type File struct {
+	Path, Address string
+	// IsAbandoned is true if the command has vanished, or if it is failing and has no subscription that could say so.
+	IsAbandoned bool
+	// Polls is true if the command has no subscription over gRPC.
+	Polls bool
 }

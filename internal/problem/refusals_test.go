@@ -12,9 +12,9 @@ func TestOfRefusals(t *testing.T) {
 		return Refusal{App: "render:proxy.conf", Address: address, Since: now.Add(-age), Service: &Service{Namespace: "prod", Group: "G", Name: service}}
 	}
 	list := OfRefusals([]Refusal{
-		ofList("10.0.0.1", "orders", refusalPatience),
+		ofList("10.0.0.1", "orders", RefusalPatience),
 		ofList("10.0.0.1", "stock", time.Hour),
-		ofList("10.0.0.2", "orders", refusalPatience-1),
+		ofList("10.0.0.2", "orders", RefusalPatience-1),
 		{App: "shop", Address: "10.0.0.3", Since: now.Add(-time.Minute), Config: &Config{Namespace: "prod", Group: "DEFAULT_GROUP", DataID: "o.yaml", Version: 2}},
 	}, now)
 	var got []string

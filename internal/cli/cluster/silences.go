@@ -22,7 +22,7 @@ import (
 
 // silenceFlags are the flags of `rollcall problems silence`.
 type silenceFlags struct {
-	group, host, kind, duration, daily, zone, message string
+	group, host, kind, problem, duration, daily, zone, message string
 }
 
 func silenceCommand(p *program.Process) *cobra.Command {
@@ -30,9 +30,9 @@ func silenceCommand(p *program.Process) *cobra.Command {
 	cmd := remote.Command(p, &cobra.Command{
 		Use:   "silence [APPLICATION] {--for DURATION | --daily FROM-TO} -m REASON",
 		Short: "Mute notifications of problems, once or daily",
-		Long: `Mute notifications for an application, a namespace, a host or a kind of problem. The problems are
-still listed. When the silence ends, notifications are sent for the problems that are still open.
-You can use the wildcard * in all names.
+		Long: `Mute notifications for one problem, or for an application, a namespace, a host or a kind of problem.
+The problems are still listed. When the silence ends, notifications are sent for the problems that
+are still open. You can use the wildcard * in all names.
 
 You need write permission for everything that the silence covers. If you specify neither APPLICATION
 nor --namespace, the silence covers all namespaces and the server itself. Only administrators may
@@ -46,11 +46,12 @@ create such a silence.`,
 	flags.StringVarP(&f.group, "group", "g", "", "Only problems in this `group`.")
 	flags.StringVar(&f.host, "host", "", "Only problems that are limited to the instances or the cluster member at this `address`.")
 	flags.StringVar(&f.kind, "kind", "", "Only problems of this `kind`, such as service-degraded or member-*.")
+	flags.StringVar(&f.problem, "problem", "", "Only the open problem with this `ID`, unless it gets more severe. \"rollcall problems --json\" has the IDs.")
 	flags.StringVar(&f.duration, "for", "", "How long the silence lasts: a `duration` such as 30m or 2d.")
 	flags.StringVar(&f.daily, "daily", "", "Silence only during this `time` of each day, such as 22:00-06:00. Without --for, the silence never expires.")
 	flags.StringVar(&f.zone, "zone", "", "The time `zone` of --daily, such as Asia/Shanghai or +08:00 (default: this machine's zone).")
 	flags.StringVarP(&f.message, "message", "m", "", "The `reason`, which is shown with each silenced problem.")
-	return remote.Guard(cmd, remote.FlagNamespace, "group") // an empty value would silence more
+	return remote.Guard(cmd, remote.FlagNamespace, "group", "problem") // an empty value would silence more
 }
 
 func (f *silenceFlags) run(ctx context.Context, c *remote.Client, args []string) error {
@@ -58,6 +59,13 @@ func (f *silenceFlags) run(ctx context.Context, c *remote.Client, args []string)
 		return errors.New("a reason is required; add -m REASON")
 	}
 	form := remote.Query("namespace", givenNamespace(c), "group", f.group, "host", f.host, "kind", f.kind, "for", f.duration, "reason", f.message)
+	if f.problem != "" {
+		if len(args) > 0 || f.group+f.host+f.kind != "" { // a server of v1.4 would silence all that these select
+			return program.Usagef("--problem takes no APPLICATION, --group, --host or --kind")
+		}
+		form.Set("problem", f.problem)
+		form.Del("namespace")
+	}
 	if len(args) > 0 {
 		form.Set("application", args[0])
 		form.Set("namespace", c.NamespaceID())
@@ -112,6 +120,9 @@ func zoneOrOffset(name string, now time.Time) string {
 }
 
 func describeScope(s *opsv1.SilenceScope) string {
+	if s.Problem != "" {
+		return "problem " + s.Problem
+	}
 	var parts []string
 	for _, field := range [][2]string{{"application", s.Application}, {"namespace", s.Namespace}, {"group", s.Group}, {"host", s.Host}, {"kind", s.Kind}} {
 		if field[1] != "" {

@@ -1,6 +1,8 @@
 package render
 
 import (
+	"bytes"
+	"encoding/binary"
 	"errors"
 	"os"
 	"path/filepath"
@@ -8,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/rollcall-registry/rollcall/test/tooltest"
 )
@@ -32,6 +36,7 @@ func TestOwnerIsKeptOrTheFileStays(t *testing.T) {
 	if err := syscall.Stat(f.path, &info); err != nil || info.Uid != owner || info.Gid != owner {
 		t.Errorf("got the owner %d:%d, %v, want %d", info.Uid, info.Gid, err, owner)
 	}
+	f.spareFolder = func() string { return "" } // that of root is closed to the stranger
 	result := make(chan error)
 	go func() {
 		runtime.LockOSThread() // the thread ends with the goroutine, and its user with it
@@ -53,4 +58,44 @@ func TestSinglyMountedFileIsRefused(t *testing.T) {
 	install(t, f, "new", "mount its folder instead")
 	wantContent(t, path, "old")
 	wantNoHiddenFiles(t, f)
+}
+
+func TestProgramSeesOnlyItsFile(t *testing.T) {
+	const list = `ls -A "$DIR" >> "$DIR.spare/seen"`
+	for _, check := range []string{list, list + " # {}"} {
+		dir := t.TempDir()
+		must(t, os.WriteFile(filepath.Join(dir, fileName), []byte("old"), 0o600))
+		install(t, openFile(t, dir, check, list), "new", "")
+		wantContent(t, dir+".spare/seen", fileName+"\n"+fileName+"\n")
+	}
+}
+
+func TestAccessListIsKept(t *testing.T) {
+	const access, inherited = "system.posix_acl_access", "system.posix_acl_default"
+	// The owner may write, the user 65534 may read, and the group may not.
+	list := binary.LittleEndian.AppendUint32(nil, 2)
+	for _, e := range [][3]uint32{{0x01, 6, 1<<32 - 1}, {0x02, 4, 65534}, {0x04, 0, 1<<32 - 1}, {0x10, 4, 1<<32 - 1}, {0x20, 0, 1<<32 - 1}} {
+		list = binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(list, e[0]|e[1]<<16), e[2])
+	}
+	for _, hasList := range []bool{true, false} {
+		dir := tooltest.Disk(t, "1m", 0)
+		f := openFile(t, dir, `grep -q good "$RENDER_FILE"`, "")
+		must(t, os.WriteFile(f.path, nil, 0o640))
+		var want []byte
+		path, name := dir, inherited // a list that the file does not have must not reach it either
+		if hasList {
+			path, name, want = f.path, access, list
+		}
+		if err := unix.Setxattr(path, name, list, 0); err != nil {
+			t.Skip("the file system has no access control lists:", err)
+		}
+		for content, wantErr := range map[string]string{"good": "", "bad": "the check failed"} {
+			install(t, f, content, wantErr)
+			got := make([]byte, 256)
+			n, _ := unix.Getxattr(f.path, access, got)
+			if got = got[:max(n, 0)]; !bytes.Equal(got, want) {
+				t.Errorf("after %s: got the list %x, want %x", content, got, want)
+			}
+		}
+	}
 }

@@ -25,6 +25,8 @@ func openFile(t *testing.T, dir, check, reload string) *file {
 	t.Helper()
 	f := newFile(&program.Process{Environ: []string{"PATH=" + os.Getenv("PATH"), "DIR=" + dir}, Stderr: io.Discard})
 	f.check, f.reload = check, reload
+	must(t, os.MkdirAll(dir+".spare", 0o700))
+	f.spareFolder = func() string { return dir + ".spare" }
 	if err := f.open(filepath.Join(dir, fileName)); err != nil {
 		t.Fatal(err)
 	}
@@ -50,8 +52,8 @@ func wantContent(t *testing.T, path, want string) {
 func wantNoHiddenFiles(t *testing.T, f *file) {
 	t.Helper()
 	for _, kind := range []string{candidateFile, formerFile, absentFile, reloadFile} {
-		if exists(f.beside(kind)) {
-			t.Errorf("%s is left", f.beside(kind))
+		if exists(f.beside(kind)) || exists(f.aside(kind)) {
+			t.Errorf("%s is left", kind)
 		}
 	}
 }
@@ -117,6 +119,7 @@ func TestFailedReloadIsRepeated(t *testing.T) {
 	reload := `printf x >> "$DIR/tries"; test -e "$DIR/works"`
 	synctest.Test(t, func(t *testing.T) {
 		f := openFile(t, dir, "", reload)
+		defer f.close()
 		tries := ""
 		for _, seconds := range []int{2, 4, 8, 16, 30, 30} {
 			tries += "x"
@@ -134,18 +137,106 @@ func TestFailedReloadIsRepeated(t *testing.T) {
 	wantNoHiddenFiles(t, restarted)
 }
 
-// The commands copy the folder, which is what a kill at that moment leaves.
+// The command copies the file and the marks, which is what a kill at that moment leaves.
 func TestNextRunFinishesAKilledOne(t *testing.T) {
-	for _, former := range []string{"", "old"} {
-		dir, inCheck, inReload := t.TempDir(), t.TempDir(), t.TempDir()
+	const save = `mkdir "$DIR/saved"; cp "$RENDER_FILE" "$DIR/saved"; cp -R "$DIR.spare" "$DIR/saved/spare"`
+	killedIn := func(former, check, reload string) string {
+		dir := t.TempDir()
 		if former != "" {
 			must(t, os.WriteFile(filepath.Join(dir, fileName), []byte(former), 0o600))
 		}
-		install(t, openFile(t, dir, `cp -R "$DIR/." `+inCheck, `cp -R "$DIR/." `+inReload), "new", "")
-		wantContent(t, filepath.Join(inCheck, fileName), "new")
-		wantContent(t, openFile(t, inCheck, "", "").path, former)
-		install(t, openFile(t, inReload, "", logReload), "new", "")
-		wantContent(t, filepath.Join(inReload, "reloads"), "new")
+		f := openFile(t, dir, check, reload)
+		install(t, f, "new", "")
+		f.close()
+		wantContent(t, filepath.Join(dir, "saved", fileName), "new")
+		must(t, os.CopyFS(dir+".spare", os.DirFS(filepath.Join(dir, "saved", "spare"))))
+		return dir
+	}
+	for _, former := range []string{"", "old"} {
+		wantContent(t, openFile(t, killedIn(former, save, ""), "", "").path, former)
+		dir := killedIn(former, "true", save)
+		install(t, openFile(t, dir, "", logReload), "new", "")
+		wantContent(t, filepath.Join(dir, "reloads"), "new")
+	}
+}
+
+func TestMarksOfTheLastReleaseAreTakenOver(t *testing.T) {
+	dir := t.TempDir()
+	left := map[string]string{"": "unchecked", ".rollcall-old.": "old", ".rollcall-reload.": "", ".rollcall-lock.": "", ".rollcall-new.": "x"}
+	for prefix, content := range left {
+		must(t, os.WriteFile(filepath.Join(dir, prefix+fileName), []byte(content), 0o600))
+	}
+	f := openFile(t, dir, "", logReload)
+	wantContent(t, f.path, "old")
+	install(t, f, "old", "")
+	wantContent(t, filepath.Join(dir, "reloads"), "old")
+	if left, _ := filepath.Glob(filepath.Join(dir, ".rollcall-*")); len(left) > 0 {
+		t.Errorf("%q are left", left)
+	}
+}
+
+func TestWithoutASpareFolderMarksAreBesideTheFile(t *testing.T) {
+	dir := t.TempDir()
+	f := openFile(t, dir, `test "$(ls -A "$DIR" | grep -c 'conf$')" = 1 && grep -q good "$RENDER_FILE"`, "")
+	f.spareFolder = func() string { return "" }
+	install(t, f, "good", "")
+	install(t, f, "bad", "the check failed")
+	wantContent(t, f.path, "good")
+	wantNoHiddenFiles(t, f)
+}
+
+func TestCopyHasTheNameAndTheNeighbors(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "conf.d")
+	must(t, errors.Join(os.Mkdir(dir, 0o700), os.WriteFile(filepath.Join(dir, "near"), []byte("b"), 0o600), os.WriteFile(dir+"/../far", []byte("c"), 0o600)))
+	f := openFile(t, dir, `cd "$(dirname {})" && pwd > "$DIR/../where" && cat *.conf near ../far > "$DIR/../seen"`, "")
+	install(t, f, "a", "")
+	wantContent(t, dir+"/../seen", "abc")
+	where, _ := os.ReadFile(dir + "/../where")
+	if exists(strings.TrimSpace(string(where))) || !exists(dir+"/../far") || !exists(filepath.Join(dir, "near")) {
+		t.Errorf("the copy in %s is left, or its neighbors are gone", where)
+	}
+}
+
+func TestPlaceholderWorksInAnyQuotes(t *testing.T) {
+	dir := t.TempDir()
+	for command, want := range map[string]string{
+		`echo {} '{}' "{}"`:   "@ @ @",
+		`echo "open('{}')"`:   "open('@')",
+		`echo 'open("{}")'`:   `open("@")`,
+		`echo "a\"b" {}`:      `a"b @`,
+		`echo \{} '{''}' "'"`: "{} {} '",
+	} {
+		f := openFile(t, dir, "", command+` > "$DIR/out"`)
+		install(t, f, command, "")
+		wantContent(t, filepath.Join(dir, "out"), strings.ReplaceAll(want, "@", f.path)+"\n")
+		f.close()
+	}
+}
+
+func TestShellQuotesAnyValue(t *testing.T) {
+	const value = "it's \"$(false)\" `a` \\ \n*"
+	dir := t.TempDir()
+	quoted, err := quoteShell(value)
+	must(t, err)
+	install(t, openFile(t, dir, "", `. {}; printf %s "$A" > "$DIR/out"`), "A="+quoted, "")
+	wantContent(t, filepath.Join(dir, "out"), value)
+}
+
+func TestChangedLinkIsFollowed(t *testing.T) {
+	root := t.TempDir()
+	current := filepath.Join(root, "current")
+	must(t, errors.Join(os.Mkdir(root+"/1", 0o700), os.Mkdir(root+"/2", 0o700), os.Symlink("1", current)))
+	f := openFile(t, current, "true", "")
+	install(t, f, "a", "")
+	must(t, errors.Join(os.Remove(current), os.Symlink("2", current)))
+	install(t, f, "a", "")
+	wantContent(t, filepath.Join(current, fileName), "a")
+	install(t, f, "b", "")
+	wantContent(t, filepath.Join(root, "1", fileName), "a")
+	wantContent(t, filepath.Join(root, "2", fileName), "b")
+	openFile(t, root+"/1", "", "") // the lock has moved
+	if err := newFile(&program.Process{}).open(filepath.Join(root, "2", fileName)); !errors.Is(err, errLocked) {
+		t.Errorf("got %v, want a refusal", err)
 	}
 }
 
@@ -177,6 +268,9 @@ func TestTwoRunsRefuseEachOther(t *testing.T) {
 			t.Errorf("%s: got %v, want a refusal", path, err)
 		}
 	}
+	other := newFile(&program.Process{})
+	must(t, other.open(filepath.Join(dir, "other")))
+	other.close()
 	first.close()
 	openFile(t, dir, "", "")
 }

@@ -23,6 +23,11 @@ func TestOnlyAddressesAreWritten(t *testing.T) {
 		{"::ffff:10.0.0.7", "10.0.0.7:80", "10.0.0.7:80"},
 		{"[2001:DB8::1]", "[2001:db8::1]:80", "[2001:db8::1]:80"},
 		{"orders-1.example.com", "", "orders-1.example.com:80"},
+		{"web_1", "", "web_1:80"},
+		{"3f4a9b2c1d7e", "", "3f4a9b2c1d7e:80"},
+		{"db.example.com.", "", "db.example.com.:80"},
+		{ip: "2130706433"},
+		{ip: "0x7f.0x1"},
 		{ip: "127.0.0.1:1;ip_hash;#"},
 		{ip: "a.example.com\nb"},
 		{ip: "a.example.com backup"},
@@ -36,9 +41,9 @@ func TestOnlyAddressesAreWritten(t *testing.T) {
 		{ip: strings.Repeat("abcdefg.", 32) + "com"},
 	} {
 		for withNames, want := range map[bool]string{false: tt.asInstance, true: tt.asHost} {
-			list, skipped, err := selectInstances(snapshotOf(rollcall.NewInstance(tt.ip, 80)), withNames, nil)
-			if got := fmt.Sprint(list); got != "["+want+"]" || err != nil || (skipped != nil) != (want == "") {
-				t.Errorf("%q with names %t: got %s, %v, %v, want [%s]", tt.ip, withNames, got, skipped, err, want)
+			list, skipped := selectInstances(snapshotOf(rollcall.NewInstance(tt.ip, 80)), withNames, nil)
+			if got := fmt.Sprint(list); got != "["+want+"]" || (skipped != nil) != (want == "") {
+				t.Errorf("%q with names %t: got %s, %v, want [%s]", tt.ip, withNames, got, skipped, want)
 			}
 		}
 	}
@@ -60,17 +65,14 @@ func TestSelection(t *testing.T) {
 		instance(6, func(in *rollcall.Instance) { in.Enabled = false }),
 	)
 	for filters, want := range map[string]string{"": "1=100 2=50 3=1 ", "version=2": "1=100 ", "@cluster=eu": "1=100 ", "version=2 @cluster=eu": ""} {
-		list, _, err := selectInstances(s, false, strings.Fields(filters))
+		list, _ := selectInstances(s, false, strings.Fields(filters))
 		got := ""
 		for _, in := range list {
 			got += fmt.Sprintf("%d=%d ", in.Port, in.Weight)
 		}
-		if got != want || err != nil {
-			t.Errorf("%q: got %q, %v, want %q", filters, got, err, want)
+		if got != want {
+			t.Errorf("%q: got %q, want %q", filters, got, want)
 		}
-	}
-	if _, _, err := selectInstances(s, false, []string{"version"}); err == nil {
-		t.Error("a filter without a value is accepted")
 	}
 }
 
@@ -84,6 +86,12 @@ func TestMeta(t *testing.T) {
 		{"a; ip_hash", "none", "none"},
 		{"a\n", "none", "none"},
 		{"../a", "none", "none"},
+		{"/api/web", "/", "/api/web"},
+		{"/a/../b", "/", "/"},
+		{"//a", "/", "/"},
+		{"/a;b", "/", "/"},
+		{"1.0.0+b5", "none", "none"},
+		{"1.5", 5, 5},
 		{"12", 5, 12},
 		{"backup", 5, 5},
 		{"-1", 5, 5},
@@ -91,7 +99,7 @@ func TestMeta(t *testing.T) {
 		{"0.25", 1.5, 0.25},
 		{"Inf", 1.5, 1.5},
 	} {
-		if got := plainValue(tt.value, tt.fallback); got != tt.want {
+		if got, ok := plainValue(tt.value, tt.fallback); got != tt.want || ok != (got != tt.fallback) {
 			t.Errorf("%q or %v: got %v, want %v", tt.value, tt.fallback, got, tt.want)
 		}
 	}
@@ -102,14 +110,11 @@ func FuzzTextStaysText(f *testing.F) {
 	f.Add("10.0.0.7", "a; b")
 	f.Add("127.0.0.1:1;ip_hash;#", "}\n")
 	f.Add("a.example.com", "$host")
-	isWord := regexp.MustCompile(`^[\w.:\[\]-]+$`).MatchString
+	isWord := regexp.MustCompile(`^[\w.:/\[\]-]+$`).MatchString
 	f.Fuzz(func(t *testing.T, ip, value string) {
 		in := rollcall.NewInstance(ip, 80)
 		in.Metadata = map[string]string{"key": value, "other": "; secret"}
-		list, _, err := selectInstances(snapshotOf(in), true, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		list, _ := selectInstances(snapshotOf(in), true, nil)
 		for _, in := range list {
 			if text := fmt.Sprint(in, in.Address, in.IP, in.Meta("key", "none")); !isWord(text) || strings.Contains(fmt.Sprintf("%#v", in), "; secret") {
 				t.Errorf("got %q and %#v", text, in)

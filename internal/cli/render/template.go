@@ -1,7 +1,11 @@
 package render
 
 import (
+	"encoding/json"
+	"errors"
+	"fmt"
 	"slices"
+	"strings"
 	"text/template/parse"
 
 	template "github.com/DataDog/datadog-agent/pkg/template/text"
@@ -64,4 +68,22 @@ func insertCall(command *parse.CommandNode) {
 	if len(path) > 0 && path[len(path)-1] == "Meta" {
 		command.Args = slices.Insert(command.Args, 0, parse.Node(parse.NewIdentifier("call").SetPos(command.Pos)))
 	}
+}
+
+// quoteJSON returns a value as JSON, which YAML reads too.
+func quoteJSON(value any) (string, error) {
+	var text strings.Builder
+	encoder := json.NewEncoder(&text)
+	encoder.SetEscapeHTML(false)
+	err := encoder.Encode(value)
+	return strings.TrimSuffix(text.String(), "\n"), err
+}
+
+// quoteShell returns a value as one word of a POSIX shell.
+func quoteShell(value any) (string, error) {
+	text := fmt.Sprint(value)
+	if strings.Contains(text, "\x00") {
+		return "", errors.New("the value has a NUL character, which no shell can read")
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'", nil
 }

@@ -34,6 +34,8 @@ type callerWait struct {
 	consent *remote.Consent
 	// metadata is that of an instance that was drained by its weight; nil if it is not known.
 	metadata map[string]string
+	// unwatched has the files that the answer to the drain has named.
+	unwatched []opsv1.ProxyRefusal
 }
 
 // parameter returns the value of the parameter wait.
@@ -131,6 +133,7 @@ func noteGaps(c *remote.Client, change *opsv1.AddressChange) {
 	if slices.ContainsFunc(change.Instances, isLast) {
 		fmt.Fprintf(c.Notes, "warning: this leaves %s without an available instance. Most calls will fail, but some clients ignore an empty list and keep calling\n", describeLast(change.Instances))
 	}
+	noteUnwatched(c, change.Unwatched)
 	noteLastOfSubsets(c, change.Instances)
 	noteOtherNamespaces(c, change)
 	if n := slices.IndexFunc(change.Instances, func(i opsv1.AddressInstance) bool { return i.MirroredFrom != "" }); n >= 0 {
@@ -139,6 +142,14 @@ func noteGaps(c *remote.Client, change *opsv1.AddressChange) {
 	if len(change.OtherPorts) > 0 {
 		fmt.Fprintf(c.Notes, "warning: the application runs several times on this machine, so Rollcall cannot tell which HTTP and Dubbo ports belong together. These ports still receive calls: %s\n",
 			strings.Trim(fmt.Sprint(change.OtherPorts), "[]"))
+	}
+}
+
+// noteUnwatched names the proxies whose `rollcall render` has gone.
+func noteUnwatched(c *remote.Client, files []opsv1.ProxyRefusal) {
+	for _, f := range files {
+		fmt.Fprintln(c.Notes, table.Printable(fmt.Sprintf("warning: no `rollcall render` keeps %s at %s current, so that proxy may still call %s",
+			f.File, f.Address, describeSome([]opsv1.ClientInstance{f.Instance}))))
 	}
 }
 

@@ -30,6 +30,9 @@ func (w *callerWait) checkHeld(ctx context.Context, c *remote.Client, find undra
 		fmt.Fprintf(c.Notes, "warning: cannot tell whether the drain is still active: %v\n", err)
 		return nil
 	case len(found) == 0:
+		noteUnwatched(c, slices.DeleteFunc(change.Unwatched, func(f opsv1.ProxyRefusal) bool {
+			return slices.ContainsFunc(w.unwatched, func(named opsv1.ProxyRefusal) bool { return named.File == f.File && named.Address == f.Address })
+		}))
 		return changeDrain(w.consent, func(accepted confirm.Accepted) error {
 			return checkOrWarn(c, proxyObjections(&change), accepted)
 		})
@@ -113,6 +116,7 @@ func (d *drain) undrainedInstance(ctx context.Context, c *remote.Client) (opsv1.
 	change, err := d.undrainedAt(ctx, c, "drain", d.instance.String(), own.Namespace)
 	if !lacksCall(ctx, c, err) {
 		change.Instances = slices.DeleteFunc(change.Instances, func(i opsv1.AddressInstance) bool { return isOther(i.ClientInstance) })
+		change.Unwatched = slices.DeleteFunc(change.Unwatched, func(r opsv1.ProxyRefusal) bool { return r.Instance.Service != own.Service })
 		change.Objections = slices.DeleteFunc(change.Objections, func(o opsv1.Objection) bool {
 			return !slices.ContainsFunc(change.Refusals, func(r opsv1.ProxyRefusal) bool { return !isOther(r.Instance) && o.Subject == r.Address+":"+r.File })
 		})

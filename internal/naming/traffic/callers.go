@@ -44,6 +44,8 @@ type Callers struct {
 	MayBeSpring bool `json:"mayBeSpring"`
 	// Refusals has the first proxies that still call a drained instance.
 	Refusals []ProxyRefusal `json:"refusals,omitempty"`
+	// Proxies has the subscriptions of `rollcall render`.
+	Proxies []proxySubscription `json:"proxies,omitempty"`
 	// Unanswered has the addresses of the members whose subscribers are unknown.
 	Unanswered []string `json:"-"`
 	// CacheTime is how long callers may use a list after they have acknowledged a newer one. Remaining is what is left of it.
@@ -114,6 +116,7 @@ func (c *Controller) AwaitCallers(ctx context.Context, plan *Plan) (Callers, err
 		callers.MayBeSpring = callers.MayBeSpring || isSpring
 		left := time.Until(deadline)
 		if callers.Pending == 0 && len(callers.Unanswered) == 0 || left <= 0 {
+			callers.Refusals = c.awaitSilent(ctx, services, callers.Refusals)
 			callers.chooseCacheTime(isOnlyDubbo, plan.order.For)
 			callers.Remaining = max(callers.CacheTime+min(left, 0), 0)
 			return callers, ctx.Err()
@@ -166,6 +169,7 @@ func (c *Controller) countCallers(ctx context.Context, services []drainedService
 		total.Subscribers += theirs.Subscribers
 		total.Pending += theirs.Pending
 		total.Refusals = append(total.Refusals, theirs.Refusals...)
+		total.Proxies = append(total.Proxies, theirs.Proxies...)
 		total.MayBeSpring = total.MayBeSpring || theirs.MayBeSpring
 	}
 	return total
@@ -189,8 +193,8 @@ func (c *Controller) countOwnCallers(services []drainedService) (callers Callers
 			if receipt.Revision < service.Revision && !isLater {
 				callers.Pending++
 			}
-			if isProxy && receipt.Refusal != nil {
-				callers.addRefusal(&service, file, receipt.Refusal)
+			if isProxy {
+				callers.addProxy(&service, s, file, isApplied)
 			}
 		}
 	}

@@ -41,6 +41,8 @@ type Config struct {
 	// OwnView reports the problems that each member judges for itself, such as which members are
 	// down. It may be nil.
 	OwnView problem.Source
+	// OwnEnds says why problems of OwnView have ended, by their IDs, unless they have recovered. It may be nil.
+	OwnEnds func() map[string]problem.End
 	// Silence returns the silence that covers a problem, or nil. It may be nil.
 	Silence func(*problem.Problem) *problem.Silence
 	// Resolutions returns the resolutions of the last day, oldest first. It may be nil.
@@ -243,7 +245,7 @@ func (m *Monitor) recentList(maxAge time.Duration) *List {
 	ofMembers := m.withoutResolved(slices.Concat(m.shared, m.peerProblems(now)))
 	others := slices.Concat(m.clientProblems(ofMembers, now), ofMembers, viewed)
 	m.list = m.newList(append(judged, others...), now)
-	m.list.Ends = m.withResolved(m.judgedEnds)
+	m.list.Ends = m.withOtherEnds(m.judgedEnds)
 	m.listedAt = time.Now()
 	m.listTook = m.listedAt.Sub(began)
 	return m.list

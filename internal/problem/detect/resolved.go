@@ -26,7 +26,7 @@ func (m *Monitor) resolutionOf(p *problem.Problem) *problem.Resolution {
 func (m *Monitor) withoutResolved(reported []problem.Problem) []problem.Problem {
 	for i := range m.list.Problems { // another member may have stopped reporting its problem already
 		p := &m.list.Problems[i]
-		if r := m.resolutionOf(p); r != nil {
+		if r := m.resolutionOf(p); r != nil && p.Namespace() == "" { // OwnEnds has the others
 			m.resolved[p.ID()] = problem.End{Reason: problem.Resolved, By: r.By}
 		}
 	}
@@ -42,12 +42,17 @@ func (m *Monitor) withoutResolved(reported []problem.Problem) []problem.Problem 
 	})
 }
 
-// withResolved returns the ends of the judge together with those of the resolved problems of the server.
-func (m *Monitor) withResolved(judged map[string]problem.End) map[string]problem.End {
-	if len(m.resolved) == 0 {
+// withOtherEnds returns the ends of the judge together with those of the resolved problems of the server, and of the member's own view.
+func (m *Monitor) withOtherEnds(judged map[string]problem.End) map[string]problem.End {
+	var own map[string]problem.End
+	if m.cfg.OwnEnds != nil {
+		own = m.cfg.OwnEnds()
+	}
+	if len(m.resolved)+len(own) == 0 {
 		return judged
 	}
 	all := maps.Clone(m.resolved)
+	maps.Copy(all, own)
 	maps.Copy(all, judged)
 	return all
 }

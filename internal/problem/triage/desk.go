@@ -86,7 +86,7 @@ func checkText(name, text string) error {
 
 func (r *Request) check() error {
 	for _, f := range append(fieldsOf(&r.SilenceScope), field{"reason", r.Reason}) {
-		if err := checkText(f.name, f.value); err != nil {
+		if err := checkText(f.name, f.value); err != nil && f.name != "problem" { // that must be the ID of an open problem
 			return err
 		}
 	}
@@ -97,6 +97,9 @@ func (r *Request) check() error {
 		return invalid("application",
 			phrase.New("silence-without-scope", "specify an application, a namespace, a host or a kind. To silence everything, use the kind *",
 				"请指定应用、命名空间、主机或问题类型；类型 * 表示静默全部问题。"))
+	case r.Problem != "" && r.SilenceScope != opsv1.SilenceScope{Problem: r.Problem}:
+		return invalid("problem", phrase.New("silence-problem-alone", "a silence of one problem takes no application, namespace, group, host or kind",
+			"静默单个问题时，不能再指定应用、命名空间、分组、主机或类型。"))
 	case r.Kind != "" && !slices.ContainsFunc(problem.Kinds(), isKind):
 		return invalid("kind", phrase.New("kind-unknown", "%{value}q is not a problem kind; write for example service-down, harmful-version or member-*",
 			"“{value}”不是问题类型，请写成 service-down、harmful-version 或 member-* 的形式。", r.Kind))
@@ -128,6 +131,13 @@ func (d *Desk) Silence(ctx context.Context, user User, r Request) (opsv1.Silence
 		s.Until = now.Add(r.For).UnixMilli()
 	}
 	open := d.Open()
+	name := commandSilence
+	if s.Problem != "" {
+		name = commandSilenceOne
+		if err := s.beginAtProblem(open, user.Rights); err != nil {
+			return opsv1.Silence{}, err
+		}
+	}
 	if !maySilence(user.Rights, &s.SilenceScope, filter(open, s.covers)) {
 		return opsv1.Silence{}, refuseSilence(&s.SilenceScope)
 	}
@@ -149,13 +159,29 @@ func (d *Desk) Silence(ctx context.Context, user User, r Request) (opsv1.Silence
 		}
 		s.Offset = offset
 	}
-	stored, err := d.propose(ctx, user, entry{Name: commandSilence, Silence: s})
+	stored, err := d.propose(ctx, user, entry{Name: name, Silence: s})
 	if err != nil {
 		return opsv1.Silence{}, err
 	}
 	s.ID = stored.(*silence).ID // the state returns no other type
 	shown, _ := describe(s, user, open, now)
 	return shown, nil
+}
+
+// beginAtProblem completes the silence of one problem. All entries of an incident count as that problem.
+func (s *silence) beginAtProblem(open []problem.Problem, rights *auth.Rights) error {
+	named := filter(open, func(p *problem.Problem) bool { return s.covers(p) && mayRead(rights, p) })
+	if len(named) == 0 {
+		return auth.Refuse(auth.NotFound, phrase.New("silence-problem-not-found",
+			"problem: %{id}.300q is not open; `rollcall problems --json` lists the IDs of the open problems", "问题“{id}”不存在，可能已经结束。", s.Problem))
+	}
+	s.Problem, s.Namespace, s.Severity = named[0].Key(), named[0].Namespace(), problem.Note
+	for _, p := range filter(open, func(p *problem.Problem) bool { return selects(&s.SilenceScope, p) }) {
+		if p.Severity.Rank() < s.Severity.Rank() {
+			s.Severity = p.Severity
+		}
+	}
+	return nil
 }
 
 // Silences returns the silences that have not ended, and that a user may see.
@@ -213,6 +239,9 @@ func (t *Target) names(p *problem.Problem) bool {
 	if t.Name == p.ID() || t.Name == p.Incident || p.Local && t.Name == path.Base(p.Subject) {
 		return true
 	}
+	if p.Kind == opsv1.KindUpdateRefused { // the name of a service or a configuration does not mean the files that contain it
+		return false
+	}
 	isNamed := t.Name == p.App() || t.Name == resourceOf(p).Name
 	return isNamed && p.Namespace() == t.Namespace && cmp.Or(t.Group, p.Group()) == p.Group()
 }
@@ -266,7 +295,12 @@ func (d *Desk) entriesOf(user User, target Target) ([]*problem.Problem, error) {
 			"“{name}”没有未结束的问题。", target.Name, target.Namespace))
 	}
 	if ofServer := filter(open, func(p *problem.Problem) bool { return p.Occurrence != "" && slices.Contains(named, p) }); len(ofServer) > 0 {
-		if !mayWrite(user.Rights, ofServer[0]) {
+		switch p := ofServer[0]; {
+		case mayWrite(user.Rights, p):
+		case p.Namespace() != "":
+			return nil, auth.Refuse(auth.Forbidden, phrase.New("resolve-file-forbidden", "to resolve the problem of this file, you need write permission for %{name}q",
+				"把该文件的问题标记为符合预期需要对“{name}”有写权限。", resourceOf(p).Name))
+		default:
 			return nil, auth.Refuse(auth.Forbidden, phrase.New("resolve-needs-admin", "only administrators may resolve a problem of the server",
 				"只有管理员可以把服务端的问题标记为符合预期。"))
 		}

@@ -10,6 +10,7 @@
 //   - A silence needs write permission for all open problems that it selects. Unless its author may write the
 //     whole scope, it stores the author's permissions and covers only what they allow. Otherwise a user could
 //     hide another team's outage in advance. Revoking those permissions does not end the silence.
+//   - A silence of one problem covers its incident, until that gets more severe. Its namespace only says who sees the silence.
 //   - A silence for a host covers a problem only if all lost instances were on that host.
 //   - The end of a problem that was sent is always sent too, because a pager must close its incident.
 //   - A drained member is silenced by the flag that it publishes, which needs neither the log nor a login. A

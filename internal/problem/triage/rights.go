@@ -72,6 +72,7 @@ func maySilence(rights *auth.Rights, scope *opsv1.SilenceScope, selected []*prob
 	}
 	// The services of a Dubbo application are known only from its problems.
 	isKnown := scope.Namespace != "" && scope.Application != "" && !strings.Contains(scope.Namespace+scope.Application, "*") && len(selected) > 0
+	isKnown = isKnown || scope.Problem != "" && len(selected) > 0
 	return isKnown || allowsWhole(rights, auth.Write, scope) || allowsApplication(rights, auth.Write, scope)
 }
 

@@ -28,6 +28,8 @@ type silence struct {
 	Offset string `json:"offset,omitempty"`
 	By     string `json:"by,omitempty"`
 	Reason string `json:"reason"`
+	// Severity is that of Problem when the silence was created. If the problem gets worse, it is sent.
+	Severity problem.Severity `json:"severity,omitempty"`
 	// Grants are the author's permissions to write. An application may get further services, and the
 	// silence covers only those that the grants allow. It is empty if the author may write the whole scope.
 	Grants []auth.Grant `json:"grants,omitempty"`
@@ -73,10 +75,14 @@ func (s *silence) quietUntil(now time.Time) time.Time {
 
 // covers reports whether the silence concerns a problem, at whatever time.
 func (s *silence) covers(p *problem.Problem) bool {
-	return selects(&s.SilenceScope, p) && (s.rights == nil || mayWrite(s.rights, p))
+	isWorse := s.Severity != "" && p.Severity.Rank() < s.Severity.Rank()
+	return selects(&s.SilenceScope, p) && !isWorse && (s.rights == nil || mayWrite(s.rights, p))
 }
 
 func selects(scope *opsv1.SilenceScope, p *problem.Problem) bool {
+	if scope.Problem != "" {
+		return scope.Problem == p.Incident || scope.Problem == p.ID()
+	}
 	matches := func(pattern, value string) bool {
 		return pattern == "" || value != "" && wildcard.Match(pattern, value)
 	}
@@ -114,5 +120,5 @@ func (s *silence) describe() phrase.Phrase {
 type field struct{ name, value string }
 
 func fieldsOf(s *opsv1.SilenceScope) []field {
-	return []field{{"namespace", s.Namespace}, {"group", s.Group}, {"application", s.Application}, {"host", s.Host}, {"kind", s.Kind}}
+	return []field{{"namespace", s.Namespace}, {"group", s.Group}, {"application", s.Application}, {"host", s.Host}, {"kind", s.Kind}, {"problem", s.Problem}}
 }

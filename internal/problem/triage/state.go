@@ -18,13 +18,17 @@ import (
 const CommandPrefix = "triage/"
 
 const (
-	commandSilence    = CommandPrefix + "silence"
+	commandSilence = CommandPrefix + "silence"
+	// commandSilenceOne is commandSilence for a scope with a problem, which v1.4 would ignore.
+	commandSilenceOne = CommandPrefix + "silence-problem"
 	commandEndSilence = CommandPrefix + "end-silence"
 	commandResolve    = CommandPrefix + "resolve"
 )
 
 // CommandNames returns the names of the commands that this version can apply.
-func CommandNames() []string { return []string{commandSilence, commandEndSilence, commandResolve} }
+func CommandNames() []string {
+	return []string{commandSilence, commandSilenceOne, commandEndSilence, commandResolve}
+}
 
 const (
 	// Every open problem is compared with every silence once a second. One user cannot take all places.
@@ -122,7 +126,7 @@ func (s *State) Apply(data []byte, _ uint64, _ int64) command.Result {
 	var result command.Result
 	var decisions []Decision
 	switch {
-	case e.Name == commandSilence && e.Silence != nil:
+	case (e.Name == commandSilence || e.Name == commandSilenceOne) && e.Silence != nil:
 		result.Value = e.Silence
 		decisions, result.Err = next.addSilence(e.Silence, e.Time)
 	case e.Name == commandEndSilence:

@@ -130,6 +130,31 @@ func TestSilenceOfAnApplicationDoesNotCoverTheUnlistedServices(t *testing.T) {
 	}
 }
 
+func TestSilenceOfOneProblem(t *testing.T) {
+	file := func(path string) problem.Problem {
+		p := down("prod", "shop", "A", "10.0.0.1")
+		p.Kind, p.Subject, p.Incident, p.Severity = opsv1.KindUpdateRefused, path, "", problem.Warning
+		return p
+	}
+	degraded, sibling, outage := down("prod", "shop", "A"), down("prod", "shop", "B"), down("prod", "shop", "A")
+	degraded.Kind, degraded.Severity, sibling.Severity, outage.Severity = opsv1.KindServiceDegraded, problem.Warning, problem.Warning, problem.Critical
+	problems := map[string]problem.Problem{"inner": file("inner"), "outer": file("outer"), "degraded": degraded, "sibling": sibling, "outage": outage}
+	for begin, want := range map[string]string{"inner": "inner", "degraded": "degraded sibling"} {
+		r := newRig(t, file("inner"), file("outer"), degraded, sibling)
+		p := problems[begin]
+		request := Request{SilenceScope: scope{Problem: p.ID()}, For: time.Hour, Reason: "known"}
+		if _, err := r.Silence(t.Context(), user("ann", "prod:*:* r"), request); !isForbidden(err) {
+			t.Errorf("a reader got %v, want a refusal", err)
+		}
+		r.silence(user("bob", "prod:g:naming/A rw", "prod:g:naming/B rw"), request)
+		for name, p := range problems {
+			if got := r.isQuiet(p); got != strings.Contains(want, name) {
+				t.Errorf("the silence of %s covers %s: %t", begin, name, got)
+			}
+		}
+	}
+}
+
 func TestSilenceEnds(t *testing.T) {
 	p := down("prod", "shop", "A")
 	recovering := p

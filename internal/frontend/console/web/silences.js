@@ -28,19 +28,20 @@ function mayDecide(p) {
  */
 export function decisions(p, summary) {
   if (!mayDecide(p)) return nothing
-  const isResolvable = p.incident && (p.service || p.config)
+  const isResolvable = (p.incident || p.resolvable) && (p.service || p.config)
   return html`${p.silence || p.severity === 'note' ? nothing : html`<button @click=${() => askToSilence(p, summary)}>${t('silence')}</button>`}
     ${isResolvable ? html`<button @click=${() => askToResolve(p, summary)}>${t('resolve')}</button>` : nothing}`
 }
 
 /**
- * Returns the narrowest scope that covers a problem.
+ * Returns the scope that is offered for a silence of more than one problem.
  * @param {Incident} [p]
  * @returns {Partial<Silence>}
  */
 function scopeOf(p) {
   const owner = p?.service ?? p?.config
   if (!p || !owner) return { kind: p?.kind, host: p?.hosts?.[0] }
+  if (p.kind === 'update-refused') return { namespace: owner.namespace, kind: p.kind, host: p.hosts?.[0] }
   return { namespace: owner.namespace, group: owner.group, application: p.application, kind: p.application ? '' : p.kind }
 }
 
@@ -49,10 +50,11 @@ function scopeOf(p) {
  * @param {FormData} form
  */
 function silenceOf(form) {
-  const [namespace, group, application, host, kind, reason] = ['namespace', 'group', 'application', 'host', 'kind', 'reason'].map((field) => textOf(form, field))
+  const [namespace, group, application, host, kind, problem, reason] = ['namespace', 'group', 'application', 'host', 'kind', 'problem', 'reason']
+    .map((field) => textOf(form, field))
   const isDaily = form.get('time') === 'daily'
   return {
-    namespace, group, application, host, kind, reason,
+    namespace, group, application, host, kind, problem, reason,
     for: isDaily ? '' : textOf(form, 'time'),
     daily: isDaily ? `${textOf(form, 'from')}-${textOf(form, 'to')}` : '',
     zone: isDaily ? new Intl.DateTimeFormat().resolvedOptions().timeZone : '',
@@ -73,19 +75,22 @@ function silenceCommand(form) {
 function askToSilence(p, summary) {
   const scope = scopeOf(p)
   let isDaily = false
+  let isOnly = Boolean(p)
   /** @type {(field: 'group' | 'application' | 'host' | 'kind') => unknown} */
   const input = (field) => html`<label>${t(`silence.${field}`)}<input name=${field} maxlength="512" autocomplete="off" value=${scope[field] ?? ''} placeholder=${t('silence.any')}></label>`
   ask({
     title: t('silence.title'), place: summary && plain(summary), action: t('silence'), command: silenceCommand,
-    body: (/** @type {() => void} */ draw) => html`<p class="muted">${t('silence.why')}</p>
+    body: (/** @type {() => void} */ draw) => html`<p class="muted">${t(isOnly ? 'silence.why.only' : 'silence.why')}</p>
       <label>${t('silence.reason')}<input name="reason" required maxlength="170" autocomplete="off"></label>
       <label>${t('silence.time')}<select name="time" @input=${(/** @type {Event} */ e) => { isDaily = /** @type {HTMLSelectElement} */ (e.target).value === 'daily' }} @change=${draw}>
         ${hours.map((n) => html`<option value="${n}h" ?selected=${n === hours[0]}>${t('silence.hours', { n })}</option>`)}<option value="daily">${t('silence.daily')}</option></select></label>
       ${isDaily ? html`<div class="pair"><label>${t('silence.from')}<input type="time" name="from" value="22:00" required></label>
         <label>${t('silence.to')}<input type="time" name="to" value="06:00" required></label></div>` : nothing}
-      <label>${t('namespace')}<select name="namespace">${self.admin ? html`<option value="">${t('silence.everywhere')}</option>` : nothing}
+      ${p ? html`<label class="check"><input type="checkbox" name="problem" value=${p.id} checked
+        @input=${(/** @type {Event} */ e) => { isOnly = /** @type {HTMLInputElement} */ (e.target).checked }} @change=${draw}> ${t('silence.only')}</label>` : nothing}
+      ${isOnly ? nothing : html`<label>${t('namespace')}<select name="namespace">${self.admin ? html`<option value="">${t('silence.everywhere')}</option>` : nothing}
         ${namespaceOptions(scope.namespace ?? '')}</select></label>
-      <div class="pair">${input('application')}${input('group')}${input('host')}${input('kind')}</div>`,
+      <div class="pair">${input('application')}${input('group')}${input('host')}${input('kind')}</div>`}`,
     async run(/** @type {FormData} */ form) {
       const silence = await send('POST', 'silences', {}, silenceOf(form))
       say(t(silence.active ? 'silence.done' : 'silence.later', { n: silence.covers }))
@@ -102,7 +107,7 @@ function askToResolve(p, summary) {
   ask({
     title: t('resolve.title'), place: html`${plain(summary)}<br>${placeOf(scopeOf(p))}`, action: t('resolve'),
     command: (/** @type {FormData} */ form) => rollcall(['problems', 'resolve', p.id], { message: textOf(form, 'reason') }),
-    body: () => html`<p class="muted">${t('resolve.why')}</p><label>${t('silence.reason')}<input name="reason" maxlength="170" autocomplete="off"></label>`,
+    body: () => html`<p class="muted">${t(p.resolvable ? 'resolve.why.file' : 'resolve.why')}</p><label>${t('silence.reason')}<input name="reason" maxlength="170" autocomplete="off"></label>`,
     async run(/** @type {FormData} */ form) {
       await send('POST', 'problems/resolve', {}, { problem: p.id, reason: textOf(form, 'reason') })
       say(t('resolve.done'))
@@ -165,7 +170,7 @@ export class SilenceList {
   /** @param {Silence} s */
   #item(s) {
     const scope = [
-      ['silence.application', s.application], ['silence.group', s.group], ['silence.host', s.host], ['silence.kind', s.kind],
+      ['silence.application', s.application], ['silence.group', s.group], ['silence.host', s.host], ['silence.kind', s.kind], ['silence.problem', s.problem],
     ].filter(([, value]) => value).map(([label, value]) => `${t(label ?? '')} ${plain(value)}`)
     const times = [
       s.daily && `${t('silence.daily')} ${s.daily} (${s.zone})`, s.until && t('silence.remaining', { time: lasting(Math.max(s.until - this.#now, 1000), 0) }),

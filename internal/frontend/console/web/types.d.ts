@@ -62,13 +62,13 @@ export type Problem = ProblemTexts & {
   id: string, kind: string, severity: string, since: number, zh: ProblemTexts, causeCode?: Phrase, service?: Service, config?: ProblemConfig,
   application?: string, incident?: string, recovering?: boolean, relapsed?: boolean, silence?: { id?: number, until: number, ended?: boolean, by?: string, reason: string, zhReason: string },
 }
-export type Incident = Problem & { services?: Service[], totalServices?: number, hosts?: string[], changed?: ProblemConfig[] }
+export type Incident = Problem & { resolvable?: boolean, services?: Service[], totalServices?: number, hosts?: string[], changed?: ProblemConfig[] }
 export type Problems = {
   time: number, problems: Incident[], notes: Incident[], total: number, totalNotes: number, unanswered?: Unanswered[],
   incidents?: Incident[], noteIncidents?: Incident[], totalIncidents?: number, totalNoteIncidents?: number, silenced?: number, shared?: string, zhShared?: string,
 }
 export type Silence = {
-  id: number, namespace?: string, group?: string, application?: string, host?: string, kind?: string,
+  id: number, namespace?: string, group?: string, application?: string, host?: string, kind?: string, problem?: string,
   until?: number, daily?: string, zone?: string, by?: string, reason: string, mayEnd: boolean,
 }
 export type DurationRange = { minMillis: number, maxMillis: number }

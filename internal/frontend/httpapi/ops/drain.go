@@ -89,6 +89,7 @@ func (a *API) addPreview(x *httpd.Exchange, plan *traffic.Plan, action traffic.A
 	if action == traffic.Drain || action == traffic.Maintain {
 		refusals := a.cfg.Traffic.FindRefusals(x.Context(), plan.Unchanged)
 		answer.Refusals = wireRefusals(refusals)
+		answer.Unwatched = a.findUnwatched(x, plan)
 		answer.Objections = append(answer.Objections, opswire.Objections(traffic.ProxyObjections(refusals))...)
 	}
 }
@@ -99,6 +100,9 @@ func (a *API) carry(x *httpd.Exchange, op string, plan *traffic.Plan, w wait, an
 		return err
 	}
 	answer.Callers, err = a.awaitCallers(x, plan, w)
+	if err == nil && plan.IsDrain() {
+		answer.Unwatched = a.findUnwatched(x, plan)
+	}
 	return err
 }
 

@@ -113,6 +113,14 @@ func (w wait) checkRefusals(refusals []traffic.ProxyRefusal) error {
 	return refusal
 }
 
+// findUnwatched returns the files that may keep the instances of a drain, because their `rollcall render` has gone.
+func (a *API) findUnwatched(x *httpd.Exchange, plan *traffic.Plan) []opsv1.ProxyRefusal {
+	if a.cfg.Renders == nil {
+		return nil
+	}
+	return wireRefusals(a.cfg.Traffic.FindUnwatched(x.Context(), plan.Targets(), a.cfg.Renders.FilesOf))
+}
+
 func wireRefusals(refusals []traffic.ProxyRefusal) (out []opsv1.ProxyRefusal) {
 	for _, r := range refusals {
 		out = append(out, opsv1.ProxyRefusal{Address: r.Address, File: r.File, Instance: inspect.WireAddress(r.Service, r.Instance)})

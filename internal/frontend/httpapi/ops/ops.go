@@ -24,6 +24,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/deleted"
 	"github.com/rollcall-registry/rollcall/internal/naming/traffic"
+	"github.com/rollcall-registry/rollcall/internal/problem/renders"
 	"github.com/rollcall-registry/rollcall/internal/problem/triage"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
@@ -54,6 +55,7 @@ type Config struct {
 	Members   Members
 	Self      Self
 	Triage    *triage.Desk
+	Renders   *renders.Desk
 	Notifier  Notifier
 	// Restored, if set, records a restore and the configurations that it has changed. It needs Configs.
 	Restored func(cause command.Cause, made int64, replaced []configs.Replaced)

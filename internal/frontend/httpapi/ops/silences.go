@@ -14,13 +14,14 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
-// triageRoutes returns the routes for silences, resolutions and the mark "must run". Package triage checks the rights.
+// triageRoutes returns the routes for silences, resolutions, the mark "must run" and rendered files. Their desks check the rights.
 func (a *API) triageRoutes() []httpd.Route {
 	return []httpd.Route{
 		httpd.Get(base+"/silences", httpd.LoggedIn, opswire.Serve(a.log, a.silences)),
 		httpd.Change("POST", base+"/silences", httpd.LoggedIn, opswire.Serve(a.log, a.silence)),
 		httpd.Change("DELETE", base+"/silences/{id}", httpd.LoggedIn, opswire.Serve(a.log, a.endSilence)),
 		httpd.Change("POST", base+"/problems/resolve", httpd.LoggedIn, opswire.Serve(a.log, a.resolve)),
+		a.renderRoute(),
 		httpd.Get(base+"/must-run", httpd.LoggedIn, opswire.Serve(a.log, a.mustRun)),
 		httpd.Change("PUT", base+"/must-run", httpd.LoggedIn, opswire.Serve(a.log, a.setMustRun(true))),
 		httpd.Change("DELETE", base+"/must-run", httpd.LoggedIn, opswire.Serve(a.log, a.setMustRun(false))),
@@ -36,7 +37,7 @@ func (a *API) silences(x *httpd.Exchange) (any, error) {
 	return a.cfg.Triage.Silences(triageUser(x, "")), nil
 }
 
-// silence answers POST /rollcall/v1/silences. Parameters: namespace, group, application, host, kind, for,
+// silence answers POST /rollcall/v1/silences. Parameters: namespace, group, application, host, kind, problem, for,
 // daily, zone, reason.
 func (a *API) silence(x *httpd.Exchange) (any, error) {
 	param := func(name string) string { return strings.TrimSpace(x.Params().Optional(name, "")) }
@@ -48,6 +49,7 @@ func (a *API) silence(x *httpd.Exchange) (any, error) {
 	return a.cfg.Triage.Silence(x.Context(), triageUser(x, "silence"), triage.Request{
 		SilenceScope: opsv1.SilenceScope{
 			Namespace: param("namespace"), Group: param("group"), Application: param("application"), Host: param("host"), Kind: param("kind"),
+			Problem: param("problem"),
 		},
 		For: duration, Daily: param("daily"), Zone: param("zone"), Reason: param("reason"),
 	})

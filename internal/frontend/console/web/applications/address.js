@@ -217,6 +217,7 @@ function planNotes(plan, action) {
     ${plan.maintenance?.map((m) => html`<p class="banner warn">${t('address.mark.stays', { address: plain(maintained(m)) })} ${aboutMark(m)}
       ${action === 'undrain' ? t('address.mark.elsewhere', { address: plain(maintained(m)) }) : nothing}</p>`)}
     ${plan.elsewhere ? html`<p class="banner warn">${t('address.elsewhere', { n: plan.elsewhere })}</p>` : nothing}
+    ${plan.unwatched?.map((f) => html`<p class="banner warn">${t('address.unwatched', { file: plain(f.file), address: plain(f.address) })}</p>`)}
     ${plan.instances.some((i) => i.lastOf) ? html`<p class="banner warn">${t('address.last.subset')}</p>` : nothing}
     ${plan.awaited ? html`<p class="banner warn">${t('awaited.others')}</p>` : nothing}
     ${plan.otherPorts ? html`<p class="banner warn">${t('address.other.ports', { ports: plan.otherPorts.join(', ') })}</p>` : nothing}

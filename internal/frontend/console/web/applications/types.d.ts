@@ -31,7 +31,7 @@ export type AddressChange = {
   plan?: string, objections?: import('../objections.js').Objection[],
   instances: (Service & Address & { application: string, last?: boolean, lastOf?: string, mirroredFrom?: string })[], unchanged: number, forbidden?: number,
   applications?: { namespace: string, group: string, application: string, leaving: number, staying: number }[],
-  maintenance?: Maintenance[], ended?: Maintenance[], awaited?: unknown[], otherPorts?: number[], elsewhere?: number,
+  maintenance?: Maintenance[], ended?: Maintenance[], awaited?: unknown[], unwatched?: { file: string, address: string }[], otherPorts?: number[], elsewhere?: number,
   callers?: { pending: number, unanswered?: string[], remainingMillis: number },
 }
 export type Point = { x: number, y: number }

@@ -127,7 +127,11 @@ function one(id, update) {
 async function listenersAt(c) {
   const namespace = c.namespace || c.namespaces[0] || 'public'
   if (!c.ip || !may('r', 'config', namespace, '*', '*')) return undefined
-  return get('configs/listeners', { namespace, address: c.ip })
+  const all = await get('configs/listeners', { namespace, address: c.ip })
+  // Several programs may run at the address. A connection for configurations has its own listeners, and rollcall render those with its name.
+  const isOwn = (l) => c.module === 'config' ? l.client === c.id : !c.app?.startsWith('render:') || l.app === c.app
+  const listeners = all.listeners.filter(isOwn)
+  return { listeners, total: all.total - (all.listeners.length - listeners.length) }
 }
 
 function details(c, listeners) {
@@ -147,6 +151,6 @@ function details(c, listeners) {
         <a href=${serviceLink(s)}>${name(s.service)}</a> ${place(s)}</span><small>${plain(serverText(s.refused || s.problem || '', s.refusedCode ?? s.problemCode))}</small></li>`), c.subscribed)}
     </div>
     ${listeners?.total ? list(t('client.configs'), listeners.listeners.map((l) => html`<li><span><a href=${configLink(l)}>${name(l.dataId)}</a> ${place(l)}</span>
-      <span>${l.current ? mark(l.gray ? 'warn' : 'ok', t(l.gray ? 'gray' : 'learned.acknowledged')) : mark('warn', t('delivery.late'))}${l.version ? `v${l.version}` : nothing}</span></li>`), listeners.total,
+      <span>${l.rejected ? mark('bad', t('delivery.rejects')) : l.current ? mark(l.gray ? 'warn' : 'ok', t(l.gray ? 'gray' : 'learned.acknowledged')) : mark('warn', t('delivery.late'))}${l.version ? `v${l.version}` : nothing}</span></li>`), listeners.total,
     rollcall(['config', 'status'], { namespace: '*', ip: listeners.listeners[0]?.address, limit: listeners.total })) : nothing}`
 }

@@ -97,6 +97,7 @@ export default {
   "address.enable": "This enables the instances that an operator has disabled. Those that are drained stay out of traffic.",
   "address.nothing": "Nothing would change.",
   "address.last.one": "Last available instance",
+  "address.unwatched": "No rollcall render keeps {file} at {address} current, so that proxy may go on calling.",
   "address.forbidden": "{n} more {n:instance|instances} at this address will stay unchanged, because you have no write permission.",
   "address.instances": "{n} instances",
   "address.maintain": "No instance at this address gets calls until you end the maintenance. This includes instances that restart or register later.",

@@ -97,6 +97,7 @@ export default {
   "address.enable": "上线被运维人员下线的实例。已摘流的实例仍不接收调用。",
   "address.nothing": "没有需要修改的实例。",
   "address.last.one": "最后一个可用实例",
+  "address.unwatched": "{address} 上的 {file} 已没有 rollcall render 更新，该代理可能会继续发出调用。",
   "address.forbidden": "此地址上另有 {n} 个实例因您没有权限而保持不变。",
   "address.instances": "{n} 个实例",
   "address.maintain": "在结束维护之前，在此地址注册的所有实例都不接收调用，重启后也是如此。",
