@@ -117,6 +117,11 @@ func (site *production) runShop(t *testing.T) map[string]*program {
 	site.publish(t, "stock", "available: 50\n")
 	site.publish(t, "prices", "price: 40\n")
 	awaitPage(t, gateway, "/orders/new", "2 tea for 75, 48 left")
+	site.repeat(t, "rollcall config seal -n prod stock.yaml available")
+	site.repeat(t, "rollcall config set-key -n prod stock.yaml available=60 --seal")
+	awaitPage(t, gateway, "/orders/new", "2 tea for 75, 58 left")
+	site.repeat(t, "rollcall config rollback -n prod stock.yaml")
+	awaitPage(t, gateway, "/orders/new", "2 tea for 75, 48 left")
 
 	listed := site.paste(t, "rollcall applications -n prod")
 	for name, p := range programs {
