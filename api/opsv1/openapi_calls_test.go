@@ -169,7 +169,10 @@ var sections = []struct {
 			params: configKey + "version gray", answer: "OpenedConfig",
 		},
 		{id: "publishGray", route: "PUT /config/gray", summary: "Publish the body for the clients that one of addresses, tag, label and percent selects. An empty body changes only the rule", params: publish + "addresses tag label percent", body: "text/plain", answer: "ConfigOutcome"},
-		{id: "abortGray", route: "DELETE /config/gray", summary: "End a gray release", params: configKey + change + "ifVersion gray messageCode", answer: "ConfigOutcome"},
+		{
+			id: "abortGray", route: "DELETE /config/gray", summary: "End a gray release",
+			params: configKey + change + "ifVersion gray messageCode", answer: "ConfigOutcome",
+		},
 		{id: "promoteGray", route: "POST /config/promote", summary: "Give the content of a gray release to all clients", params: configKey + change + "ifVersion gray overwrite", answer: "ConfigOutcome"},
 		{
 			id: "startRollout", route: "POST /config/rollout",
