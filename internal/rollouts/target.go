@@ -119,8 +119,8 @@ func (one *run) submit(ctx context.Context, r configs.Request) (catalog.Outcome,
 		return catalog.Outcome{}, phrase.Errorf("rollout-forbidden", "%{user}s may no longer change the configuration",
 			"{user} 已没有修改该配置的权限。", one.Author.User)
 	}
-	r.Author, r.Syntax = one.Author, one.Syntax
-	done, err := one.runner.deps.Store.Submit(ctx, configs.Submission{Request: r, Permissions: rights})
+	r.Author, r.Syntax, r.Accepted = one.Author, one.Syntax, one.Accepted
+	done, err := one.runner.deps.Store.Submit(ctx, configs.Submission{Request: r, Permissions: rights, Namespace: one.Namespace})
 	if err != nil {
 		return catalog.Outcome{}, err
 	}
@@ -131,7 +131,9 @@ func (one *run) submit(ctx context.Context, r configs.Request) (catalog.Outcome,
 func (one *run) IsFinal(err error) bool {
 	refusal, isRefusal := errors.AsType[*command.Error](err)
 	_, isForbidden := errors.AsType[*configs.ForbiddenError](err)
-	return isRefusal && refusal.Code != command.Unavailable || isForbidden || phrase.Of(err).Code.Name() == "rollout-forbidden" || errors.Is(err, errBlind)
+	_, isObjected := errors.AsType[*confirm.Objections](err)
+	return isRefusal && refusal.Code != command.Unavailable || isForbidden || isObjected ||
+		phrase.Of(err).Code.Name() == "rollout-forbidden" || errors.Is(err, errBlind)
 }
 
 // Publish implements [Target].
