@@ -150,7 +150,9 @@ func testStepsBesideOthers(t *testing.T, chromium context.Context) {
 	p.click(".steps button", "Stop")
 	p.confirm("Stop")
 	p.click(".steps button", "Edit this content")
+	p.seeCode(".editor", "pool: 50")
 	p.click(".banner button", "Merge into my text")
+	p.seeCode(".editor", "timeout: 99")
 	p.until(`document.querySelector('input[name=description]').value === 'larger'`)
 
 	p.review()
