@@ -1,6 +1,6 @@
 // The page of one configuration, or without parts in its URL, of a new one.
 
-/** @import { Config, ConfigKey, Failure, Outcomes, Route, Status, Update } from '../types.js' */
+/** @import { Config, ConfigKey, Failure, Outcomes, Route, Status, Update, Version } from '../types.js' */
 import { html, nothing } from '../lit/lit-html.js'
 import { about, namespace as chosen, namespaceName } from '../about.js'
 import { get } from '../api.js'
