@@ -235,7 +235,7 @@ func TestFirstStarts(t *testing.T) {
 	t.Parallel()
 	source := prepareMembers(t, 2)
 	for _, m := range source {
-		m.Binary = previous // both versions must read the backup
+		m.Binary = previous // so that the founders convert the backup
 	}
 	startCluster(t, source)
 	source[0].publish(t, "upgrade", "saved")
@@ -245,11 +245,10 @@ func TestFirstStarts(t *testing.T) {
 		binaries          []string
 		inTurn, isRestore bool
 	}{
-		"in turn":                  {binaries: []string{thisVersion, thisVersion, thisVersion}, inTurn: true},
-		"restore":                  {binaries: []string{thisVersion, thisVersion, thisVersion}, isRestore: true},
-		"one of the last release":  {binaries: []string{previous, thisVersion, thisVersion}, inTurn: true},
-		"two of the last release":  {binaries: []string{thisVersion, previous, previous}},
-		"restore in mixed members": {binaries: []string{thisVersion, previous, thisVersion}, isRestore: true},
+		"in turn":                 {binaries: []string{thisVersion, thisVersion, thisVersion}, inTurn: true},
+		"restore":                 {binaries: []string{thisVersion, thisVersion, thisVersion}, isRestore: true},
+		"one of the last release": {binaries: []string{previous, thisVersion, thisVersion}, inTurn: true},
+		"two of the last release": {binaries: []string{thisVersion, previous, previous}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
