@@ -125,6 +125,8 @@ def upgrade_release(release: Release) -> None:
         assert not traffic.failures(), traffic.failures()
 
     upgrade_with_old_values()
+    if "migrated the data directory" in kubectl("logs", "rollcall-0"):
+        return  # after a change of the data format, only go_back leads back
     # A rollback deletes what the old chart lacks, but the pods that it has not reached yet must be able to restart.
     with outages.down(release, 2):
         release.roll_back()
