@@ -260,6 +260,65 @@ func TestMirrorAndSealedValues(t *testing.T) {
 	to.awaitOutput("config seal a.yaml p", "sealed p")
 }
 
+func TestNacosGetsNoSealedText(t *testing.T) {
+	t.Parallel()
+	w := newWorkplace(t)
+	w.write("git/G/a.yaml", "a: 1")
+	w.write("git/G/b.yaml", "p: "+w.pipe("x", "config seal G/b.yaml p --value-file -", exitOK).stdout)
+	w.asNacos(func(*http.Request) {}).run("config import @git", exitFailed, "G/b.yaml has sealed values", "--open")
+	w.run("config get G/a.yaml", exitFailed)
+}
+
+func TestFollowerOfTheLastReleaseAndSealedValues(t *testing.T) {
+	t.Parallel()
+	w := newWorkplace(t, withLogin).as("nacos")
+	w.addUser("shop")
+	w.pipe("p: hunter2", "config publish a.yaml", exitOK)
+	pull := func() string { // as v1.4 does
+		return answerOf(t, http.MethodPost, w.server.URL()+"/rollcall/v1/sites/changes?site=old&cluster=1&mode=pull", sessionOf(t, w.server, "nacos"), "")
+	}
+	pull()
+	for _, line := range []string{"config seal a.yaml p", "config set-key a.yaml p=x --seal", "permissions add shop r prod:*:secret/a.yaml"} {
+		w.run(line, exitFailed, "follower site old")
+	}
+	if got := run(t, Process{Environ: w.environ}, "tokens", "add", "ci", "--allow", "r prod:*:secret/*"); !strings.Contains(got.stderr, "follower site old") {
+		t.Errorf("a token with the permission: got %+v", got)
+	}
+	w.run("sites forget old", exitOK)
+	w.run("config seal a.yaml p", exitOK)
+	if got := pull(); !strings.Contains(got, "upgrade all members of old") || strings.Contains(got, "SEALED") {
+		t.Errorf("the follower got %s", got)
+	}
+	w.run("config set-key a.yaml p=x --seal", exitOK)
+}
+
+func TestSealingAndErasingNameAMemberThatIsDown(t *testing.T) {
+	t.Parallel()
+	members := servertest.NewCluster(t, 3)
+	w := (&workplace{t: t, dir: t.TempDir()}).at(members[0])
+	w.pipe("p: first", "config publish a.yaml", exitOK)
+	down := members[2].Addr()
+	members[2].Stop(t)
+	w.write("second", "p: second")
+	waittest.Until(t, "the cluster has a leader", func() bool {
+		return run(t, Process{Environ: w.environ}, w.words("config publish a.yaml @second")...).code == exitOK
+	})
+	for _, line := range []string{"config erase a.yaml 1 --accept erases", "config seal a.yaml p"} {
+		w.run(line, exitOK, "the files of "+down+" may still have the content")
+	}
+}
+
+func TestRolloutThatUnsealsNeedsItsAcceptance(t *testing.T) {
+	t.Parallel()
+	w := newWorkplace(t)
+	w.pipe("p: hunter2", "config publish o.yaml", exitOK)
+	w.run("config seal o.yaml p", exitOK)
+	w.startApps(2)
+	const line = "config set-key o.yaml p=clear --steps 50% --hold 0s"
+	w.run(line, exitFailed, "--accept 'unseals o.yaml@2:p'")
+	w.run(line+" --accept unseals", exitOK, "promoted")
+}
+
 func TestImportAtStartRefusesWhatItCannotOpen(t *testing.T) {
 	t.Parallel()
 	w := newWorkplace(t)

@@ -149,6 +149,12 @@ func TestRenderOnce(t *testing.T) {
 	w.run("register named a.example.com:80", exitOK)
 	w.write("t", `{{count "named"}}`)
 	w.run("render --once @t @out", exitOK, "warning: count of service named", "a.example.com:80")
+	w.pipe("p: hunter2", "config publish sealed.yaml", exitOK)
+	w.run("config seal sealed.yaml p", exitOK)
+	w.run("render --once --config sealed.yaml @out", exitOK)
+	if got := string(readFile(t, filepath.Join(w.dir, "out"))); got != "p: hunter2" {
+		t.Errorf("a sealed configuration is rendered as %q", got)
+	}
 	w.run("render --once --config o.txt @out", exitOK)
 	for _, tt := range []struct {
 		template string

@@ -17,6 +17,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 	"github.com/rollcall-registry/rollcall/internal/configs"
+	"github.com/rollcall-registry/rollcall/internal/configs/sealed"
 	"github.com/rollcall-registry/rollcall/internal/migrate/admin"
 )
 
@@ -140,6 +141,10 @@ func (s *session) checkNacosFlags(f *changeFlags, d *draft) error {
 	if f.wait || f.ifPlan != "" || d != nil && (d.Gray != nil || d.IfVersion != nil) {
 		return fmt.Errorf("%s is Nacos; --if-plan, --wait, --gray and --if-version need Rollcall, so nothing was changed", s.Server())
 	}
+	if d != nil && sealed.Has(d.Content) {
+		return fmt.Errorf("%s has sealed values, which Nacos cannot open, so nothing was changed; use the files of `rollcall config export --open`",
+			s.name(d.ConfigKey))
+	}
 	if f.message != "" && !f.dryRun {
 		s.note("note: Nacos does not store the message")
 		f.message = ""
@@ -201,6 +206,11 @@ func (s *session) nacosCondition(ctx context.Context, current *opsv1.Config) str
 func (s *session) nacosPublishAll(ctx context.Context, f *changeFlags, drafts []*draft, current snapshot) (outcomes []opsv1.ConfigOutcome, err error) {
 	if err := s.checkNacosFlags(f, nil); err != nil {
 		return nil, err
+	}
+	for _, d := range drafts { // before the first of them is published
+		if err := s.checkNacosFlags(f, d); err != nil {
+			return nil, err
+		}
 	}
 	progress := s.progress("published %d configurations")
 	for i, d := range drafts {
