@@ -11,6 +11,18 @@ import { plain } from './plain.js'
 /** @param {Objection} o */
 const keyOf = (o) => `${o.accept}\n${o.text}`
 
+const fewBoxes = 3 // one Dubbo application alone can have dozens of services
+
+/**
+ * Ticks the boxes that are shown now, and no later ones.
+ * @param {Event} event
+ */
+function tickAll({ target }) {
+  const boxes = /** @type {HTMLElement} */ (target).closest('fieldset')?.querySelectorAll('input') ?? []
+  for (const box of boxes) box.checked = true
+  boxes[0]?.dispatchEvent(new Event('input', { bubbles: true }))
+}
+
 /** The objections of one dialog: those of its preview, and those of the refusals that it has got. */
 export class Consent {
   /** @type {Objection[]} */
@@ -53,6 +65,7 @@ export class Consent {
     const all = this.#all()
     // Each box is bound to its objection, so that a tick never passes to another one.
     return all.length ? html`<fieldset class="objections" aria-live="polite"><legend>${t('objections')}</legend>
+      ${all.length > fewBoxes ? html`<button type="button" @click=${tickAll}>${t('objections.all', { n: all.length })}</button>` : nothing}
       ${repeat(all, keyOf, (/** @type {Objection} */ o) => html`<label class="check"><input type="checkbox" name="accept" value=${o.accept} required>
         <span>${plain(serverText(o.text, o.textCode))}</span></label>`)}</fieldset>` : nothing
   }

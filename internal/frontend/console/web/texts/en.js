@@ -13,6 +13,7 @@ export default {
   "live.polling": "Updates every 5 seconds",
   "unreachable": "The server does not answer.",
   "refused": "The server refused the request (status {status}).",
+  "objections.all": "Accept all {n}",
   "objections": "To go on, accept each of these",
 
   "overview": "Overview",

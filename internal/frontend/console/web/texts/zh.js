@@ -13,6 +13,7 @@ export default {
   "live.polling": "每 5 秒更新",
   "unreachable": "服务端没有响应。",
   "refused": "服务端拒绝了请求（状态码 {status}）。",
+  "objections.all": "接受全部 {n} 项",
   "objections": "逐项接受以下后果才能继续",
 
   "overview": "概览",
