@@ -9,7 +9,7 @@ import (
 
 // TestSlipsChangeNothing runs commands that would destroy something, or that cannot work, with the result of
 // a failed shell command, a repetition, a wrong guess or a wrong server. In a line, "" is an empty
-// argument. Standard input is empty. [TestReleasedLines] has the mistakes that give only a note.
+// argument. Standard input is empty.
 func TestSlipsChangeNothing(t *testing.T) {
 	t.Parallel()
 	w := newWorkplace(t).with("ROLLCALL_NAMESPACE=")

@@ -9,8 +9,8 @@
 // # Design
 //
 // Scripts also pass such values on purpose: templates have empty values, and wrappers put
-// defaults before their arguments. A refusal would stop a deployment or a nightly backup. The command lines
-// in internal/cli/testdata/released-lines.txt must keep their exit codes.
+// defaults before their arguments. A refusal would stop a deployment or a nightly backup. The scripts
+// of the last release, which test/released runs, must keep their exit codes.
 //
 //   - An empty server or namespace is refused, because the command would succeed in another place. The commands
 //     of stop hooks take an empty namespace: it is Nacos's ID of the default one, and they change only instances that exist.
