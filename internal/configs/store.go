@@ -185,3 +185,9 @@ func (s *Store) Stats() Stats {
 	stats.ListenQuota = t.quota()
 	return stats
 }
+
+// IsNew reports whether the store has never had a configuration. It does not sync.
+func (s *Store) IsNew() bool { return s.catalog.IsNew() }
+
+// LastID returns the highest ID of a version; see [Store.Owner]. It does not sync.
+func (s *Store) LastID() int64 { return s.catalog.LastID() }

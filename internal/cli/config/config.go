@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -237,4 +238,13 @@ func number(version int64) string {
 		return ""
 	}
 	return strconv.FormatInt(version, 10)
+}
+
+// print prints v as JSON, or else text. Unlike Show, it does not take tabs for columns.
+func (s *session) print(v any, text string) error {
+	if s.JSON {
+		return s.Show(v, nil)
+	}
+	_, err := io.WriteString(s.Out, text)
+	return err
 }

@@ -356,3 +356,11 @@ func (s *state) indexIDs(at *slot, old, next []*Version) {
 		}
 	}
 }
+
+// IsNew reports whether the catalog has never had a configuration. The parts of a write that was
+// never committed do not count.
+func (c *Catalog) IsNew() bool {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return c.lastID <= usedWithoutKeys
+}
