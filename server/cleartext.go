@@ -22,6 +22,6 @@ func recordClearText(authorizer *auth.Authorizer) func(from netip.Addr, path str
 				"the login was sent without TLS, which this server requires: give the application an access key instead of a password, or use https://",
 				"登录请求未使用 TLS，而服务端要求 TLS。请让应用改用 AccessKey 代替密码，或使用 https://。")
 		}
-		authorizer.Record(cause, auth.Refuse(auth.NoCredentials, why))
+		authorizer.Record(cause, auth.Refusal(auth.NoCredentials, why))
 	}
 }

@@ -286,9 +286,9 @@ func explainClosed(err error, c Credentials) error {
 
 // loginNeeded returns the refusal for a permission that the anonymous user lacks.
 func loginNeeded(r Resource, action Action) *Error {
-	refusal := Refuse(Forbidden, phrase.New("login-needed", "this request needs a login", "该请求需要登录。"))
+	refusal := Refusal(Forbidden, phrase.New("login-needed", "this request needs a login", "该请求需要登录。"))
 	if r.Kind != KindAdmin {
-		refusal = Refuse(Forbidden, phrase.New("login-or-permission-needed",
+		refusal = Refusal(Forbidden, phrase.New("login-or-permission-needed",
 			"this request needs a login, because ROLE_ANONYMOUS has no permission %{action}q on %{resource}s",
 			"该请求需要登录，因为 ROLE_ANONYMOUS 没有 {resource} 的 {action} 权限。", action, r))
 	}

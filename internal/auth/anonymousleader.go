@@ -61,7 +61,7 @@ func (a *Accounts) closeNamespace(ctx context.Context, c *namespaceClosing) erro
 		return err
 	}
 	if _, err := a.cluster.AskLeader(ctx, callClose, question); err != nil {
-		return Refuse(Unavailable, phrase.New("closing-needs-leader", "the namespace may still be open, because the leader has not finished closing it: %{error}s",
+		return Refusal(Unavailable, phrase.New("closing-needs-leader", "the namespace may still be open, because the leader has not finished closing it: %{error}s",
 			"Leader 没有完成关闭，命名空间可能仍然开放：{error}", err.Error()))
 	}
 	return nil
@@ -119,7 +119,7 @@ func (a *Accounts) closeAsLeader(ctx context.Context, c *namespaceClosing) error
 			return err
 		}
 	}
-	return Refuse(Exists, phrase.New("closing-overtaken",
+	return Refusal(Exists, phrase.New("closing-overtaken",
 		"the namespace is still open, because somebody else keeps giving permissions to ROLE_ANONYMOUS; try again",
 		"命名空间仍然开放，因为有人在不断给 ROLE_ANONYMOUS 添加权限。请重试。"))
 }

@@ -179,7 +179,7 @@ func (d *Directory) isLastAdmin(user string) bool {
 }
 
 func lastAdmin(user string) *Error {
-	return RefuseField(Invalid, "username", phrase.New("only-administrator", "user %{user}q is the only administrator: create another local administrator first",
+	return FieldRefusal(Invalid, "username", phrase.New("only-administrator", "user %{user}q is the only administrator: create another local administrator first",
 		"{user} 是唯一的管理员，请先设置另一个本地管理员。", user))
 }
 
@@ -191,7 +191,7 @@ func (c *AddRole) apply(d *Directory) error {
 		return err
 	}
 	if d.roles[c.Role][c.User] {
-		return RefuseField(Exists, "role", phrase.New("role-given-already", "user %{user}q has role %{role}q already",
+		return FieldRefusal(Exists, "role", phrase.New("role-given-already", "user %{user}q has role %{role}q already",
 			"{user} 已有角色 {role}。", c.User, c.Role))
 	}
 	d.addRole(c.Role, c.User)
@@ -204,7 +204,7 @@ func (c *LeaveRole) apply(d *Directory) error {
 	case !d.hasRole(c.Role):
 		return roleNotFound(c.Role)
 	case !d.roles[c.Role][c.User]:
-		return RefuseField(NotFound, "username", phrase.New("role-not-given", "user %{user}q does not have role %{role}q",
+		return FieldRefusal(NotFound, "username", phrase.New("role-not-given", "user %{user}q does not have role %{role}q",
 			"{user} 没有角色 {role}。", c.User, c.Role))
 	case c.Role == AdminRole && d.isLastAdmin(c.User):
 		return lastAdmin(c.User)
@@ -268,7 +268,7 @@ func (d *Directory) addPermission(c Permission) error {
 		return err
 	}
 	if slices.Contains(d.permissions[c.Role], c) {
-		return RefuseField(Exists, "resource", phrase.New("permission-given-already", "role %{role}q has the permission %s on %q already",
+		return FieldRefusal(Exists, "resource", phrase.New("permission-given-already", "role %{role}q has the permission %s on %q already",
 			"角色 {role} 已有该权限。", c.Role, c.Action, c.Resource))
 	}
 	d.permissions[c.Role] = append(d.permissions[c.Role], c)
@@ -279,7 +279,7 @@ func (d *Directory) addPermission(c Permission) error {
 func (c *DropPermission) apply(d *Directory) error {
 	at := slices.Index(d.permissions[c.Role], c.Permission)
 	if at < 0 {
-		return RefuseField(NotFound, "resource", phrase.New("permission-not-given", "role %{role}q has no permission %s on %q",
+		return FieldRefusal(NotFound, "resource", phrase.New("permission-not-given", "role %{role}q has no permission %s on %q",
 			"角色 {role} 没有该权限。", c.Role, c.Action, c.Resource))
 	}
 	d.permissions[c.Role] = slices.Delete(slices.Clone(d.permissions[c.Role]), at, at+1)

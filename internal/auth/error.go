@@ -108,21 +108,21 @@ const maxText = 500
 
 // refuse returns an error without a field and without a code.
 func refuse(reason Reason, format string, args ...any) *Error {
-	return Refuse(reason, phrase.Plain(fmt.Sprintf(format, args...)))
+	return Refusal(reason, phrase.Plain(fmt.Sprintf(format, args...)))
 }
 
-// Refuse returns an error whose text is short and printable, whatever why contains.
-func Refuse(reason Reason, why phrase.Phrase) *Error {
+// Refusal returns an error whose text is short and printable, whatever why contains.
+func Refusal(reason Reason, why phrase.Phrase) *Error {
 	return &Error{Reason: reason, Text: strings.Map(printable, textvalue.Shorten(why.Text, maxText)), TextCode: why.Code}
 }
 
-// RefuseField returns an error about a parameter. The caller must have quoted the values in why.
-func RefuseField(reason Reason, field string, why phrase.Phrase) *Error {
+// FieldRefusal returns an error about a parameter. The caller must have quoted the values in why.
+func FieldRefusal(reason Reason, field string, why phrase.Phrase) *Error {
 	return &Error{Reason: reason, Field: field, Text: why.Text, TextCode: why.Code}
 }
 
-// Refusal is like [Refuse], for a text without a code.
-func Refusal(reason Reason, format string, args ...any) *Error {
+// Refuse is like [Refusal], for a text without a code.
+func Refuse(reason Reason, format string, args ...any) *Error {
 	return refuse(reason, format, args...)
 }
 
@@ -150,20 +150,20 @@ func checkText(field, text string, limit int) error {
 
 // invalid returns the error for a bad value of a parameter.
 func invalid(field, value string, why phrase.Phrase) *Error {
-	return RefuseField(Invalid, field, phrase.New("value-invalid", "%{field}s %{name}q is not valid: %{cause}s",
+	return FieldRefusal(Invalid, field, phrase.New("value-invalid", "%{field}s %{name}q is not valid: %{cause}s",
 		"{field}“{name}”无效：{cause}", field, clip(value), why))
 }
 
 func notFound(field, value string) *Error {
-	return RefuseField(NotFound, field, phrase.New("account-not-found", "%{field}s %{name}q does not exist",
+	return FieldRefusal(NotFound, field, phrase.New("account-not-found", "%{field}s %{name}q does not exist",
 		"{field}“{name}”不存在。", field, clip(value)))
 }
 
 func roleNotFound(role string) *Error {
-	return RefuseField(NotFound, "role", phrase.New("role-not-found", "role %{role}q does not exist",
+	return FieldRefusal(NotFound, "role", phrase.New("role-not-found", "role %{role}q does not exist",
 		"角色 {role} 不存在，请先将其添加给用户。", clip(role)))
 }
 
 func exists(field, value string) *Error {
-	return RefuseField(Exists, field, phrase.New("account-exists", "%{field}s %{name}q exists already", "{field}“{name}”已存在。", field, clip(value)))
+	return FieldRefusal(Exists, field, phrase.New("account-exists", "%{field}s %{name}q exists already", "{field}“{name}”已存在。", field, clip(value)))
 }

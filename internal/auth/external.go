@@ -154,7 +154,7 @@ func nameTaken(name string, owner User) *Error {
 	if owner.Source != "" {
 		kind = "another account, from " + owner.Source
 	}
-	return Refuse(Forbidden, phrase.New("name-taken", "the name %{name}q belongs to %s; an administrator can free the name by deleting the user %q",
+	return Refusal(Forbidden, phrase.New("name-taken", "the name %{name}q belongs to %s; an administrator can free the name by deleting the user %q",
 		"用户名 {name} 已属于其他账号，请联系管理员。", name, kind, owner.Name))
 }
 
@@ -165,7 +165,7 @@ func (d *Directory) localUser(name, what string) error {
 	case u == nil:
 		return notFound("user", name)
 	case u.Source != "":
-		return RefuseField(Invalid, "username", phrase.New("user-not-local", "user %{user}q logs in through %{source}s; only local users can have %s here",
+		return FieldRefusal(Invalid, "username", phrase.New("user-not-local", "user %{user}q logs in through %{source}s; only local users can have %s here",
 			"{user} 是企业账号（{source}），只有本地用户才能进行此操作。", name, u.Source, what))
 	}
 	return nil
@@ -232,13 +232,13 @@ func (d *Directory) CheckPerson(p Person) error {
 	case len(p.Roles) > 0:
 		return nil
 	case p.NoGroups != "":
-		return Refuse(Forbidden, phrase.New("user-without-role", "user %{user}q is in no group: %s",
+		return Refusal(Forbidden, phrase.New("user-without-role", "user %{user}q is in no group: %s",
 			"{user} 所在的组都没有角色，请联系管理员。", p.Name, p.NoGroups))
 	case len(p.Groups) == 0:
-		return Refuse(Forbidden, phrase.New("user-without-role", "user %{user}q is in no group; to log in, a user needs one of the groups in the setting %s.roles",
+		return Refusal(Forbidden, phrase.New("user-without-role", "user %{user}q is in no group; to log in, a user needs one of the groups in the setting %s.roles",
 			"{user} 所在的组都没有角色，请联系管理员。", p.Name, p.Source))
 	}
-	return Refuse(Forbidden, phrase.New("user-without-role", "user %{user}q is in no group that the setting %s.roles lists; the user's groups are %q",
+	return Refusal(Forbidden, phrase.New("user-without-role", "user %{user}q is in no group that the setting %s.roles lists; the user's groups are %q",
 		"{user} 所在的组都没有角色，请联系管理员。", p.Name, p.Source, p.Groups))
 }
 

@@ -105,7 +105,7 @@ func (d *Directory) checkLocal(c Command, f Following) error {
 	if local {
 		return nil
 	}
-	return Refuse(Invalid, phrase.New("site-read-only", "accounts are read-only at this site; change them at the primary site %{site}s",
+	return Refusal(Invalid, phrase.New("site-read-only", "accounts are read-only at this site; change them at the primary site %{site}s",
 		"这些数据在本站点是只读的，请到主站点 {site} 修改。", f.Primary))
 }
 

@@ -199,11 +199,11 @@ func (g *Guard) identify(c Credentials) (Identity, error) {
 		if user, ok := g.dir.userOfCertificate(subject); ok {
 			return Identity{Name: user, method: byCertificate, credential: subject}, nil
 		}
-		return Identity{}, Refuse(NoCredentials, phrase.New("certificate-without-user",
+		return Identity{}, Refusal(NoCredentials, phrase.New("certificate-without-user",
 			"no user is assigned to the client certificate %{subject}q: log in, or have an administrator assign a user",
 			"客户端证书 {subject} 没有对应的用户。请登录，或请管理员为其指定用户。", subject))
 	}
-	return Identity{}, Refuse(NoCredentials, phrase.New("no-credentials", "the request has no credentials: "+
+	return Identity{}, Refusal(NoCredentials, phrase.New("no-credentials", "the request has no credentials: "+
 		`log in, use an access key, or send a token as "Authorization: Bearer TOKEN"; if the client has a password, look for its refused login`,
 		"请求没有携带凭据，请登录。"))
 }
@@ -246,13 +246,13 @@ func (g *Guard) forbid(id Identity, r Resource, action Action) *Error {
 
 func missingPermission(id Identity, r Resource, action Action) *Error {
 	if r.Kind == KindAdmin && id.method == byNacosToken {
-		return Refuse(Forbidden, phrase.New("nacos-token-not-administrator", "a Nacos token does not allow administration: log in to Rollcall",
+		return Refusal(Forbidden, phrase.New("nacos-token-not-administrator", "a Nacos token does not allow administration: log in to Rollcall",
 			"Nacos 令牌不能用于管理操作，请登录 Rollcall。"))
 	}
 	if r.Kind == KindAdmin && id.method != byNothing {
-		return Refuse(Forbidden, phrase.New("not-administrator", "user %{user}q is not an administrator", "{user} 不是管理员。", id.Name))
+		return Refusal(Forbidden, phrase.New("not-administrator", "user %{user}q is not an administrator", "{user} 不是管理员。", id.Name))
 	}
-	refusal := Refuse(Forbidden, phrase.New("no-permission", "user %{user}q has no permission %{action}q on %{resource}s",
+	refusal := Refusal(Forbidden, phrase.New("no-permission", "user %{user}q has no permission %{action}q on %{resource}s",
 		"{user} 没有 {resource} 的 {action} 权限。", id.Name, action, r))
 	if id.method == byNothing {
 		refusal = loginNeeded(r, action)
@@ -264,7 +264,7 @@ func missingPermission(id Identity, r Resource, action Action) *Error {
 // identifyToken verifies a session token. It caches the result of the signature check.
 func (g *Guard) identifyToken(token string) (Identity, error) {
 	if len(token) > maxToken {
-		return Identity{}, Refuse(BadToken, phrase.New("token-invalid", "the token is longer than %d bytes", "令牌无效，请重新登录。", maxToken))
+		return Identity{}, Refusal(BadToken, phrase.New("token-invalid", "the token is longer than %d bytes", "令牌无效，请重新登录。", maxToken))
 	}
 	s, known := g.tokens.get(token)
 	if !known {
@@ -278,11 +278,11 @@ func (g *Guard) identifyToken(token string) (Identity, error) {
 		return Identity{}, errUnknownKey()
 	}
 	if !g.now().Before(s.expires) {
-		return Identity{}, Refuse(TokenExpired, phrase.New("token-expired", "the token has expired: log in again", "令牌已过期，请重新登录。")).of(s.user, "")
+		return Identity{}, Refusal(TokenExpired, phrase.New("token-expired", "the token has expired: log in again", "令牌已过期，请重新登录。")).of(s.user, "")
 	}
 	user, ok := g.dir.user(s.user)
 	if !ok || user.Generation != s.generation || g.dir.isLoggedOut(s) {
-		return Identity{}, Refuse(BadToken, phrase.New("token-revoked", "the token was revoked: log in again", "令牌已被吊销，请重新登录。")).of(s.user, "")
+		return Identity{}, Refusal(BadToken, phrase.New("token-revoked", "the token was revoked: log in again", "令牌已被吊销，请重新登录。")).of(s.user, "")
 	}
 	g.sessionEnds.extend(user, s.expires)
 	id := Identity{Name: s.user, method: bySession, generation: s.generation}
@@ -308,11 +308,11 @@ func (g *Guard) identifyMachine(token string) (Identity, error) {
 	}
 	if m == nil {
 		name, _ := g.dir.formerOwner(MachineToken{Hash: HashToken(token)}.fingerprint())
-		return Identity{}, Refuse(BadToken, phrase.New("token-invalid", "the token is not valid: it was removed, or never existed",
+		return Identity{}, Refusal(BadToken, phrase.New("token-invalid", "the token is not valid: it was removed, or never existed",
 			"令牌无效，请重新登录。")).of(name, "")
 	}
 	if m.expired(g.now()) {
-		return Identity{}, Refuse(TokenExpired, phrase.New("token-expired", "the token %q expired on %s",
+		return Identity{}, Refusal(TokenExpired, phrase.New("token-expired", "the token %q expired on %s",
 			"令牌已过期，请重新登录。", m.Name, time.UnixMilli(m.Expires).UTC().Format(time.DateOnly))).of(m.identity, "")
 	}
 	return Identity{Name: m.identity, method: byToken, machine: m}, nil

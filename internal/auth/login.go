@@ -35,7 +35,7 @@ func (g *Guard) LoginPerson(c Credentials) (Login, error) { return g.loginByPass
 func (g *Guard) loginByPassword(c Credentials, sessionID string) (Login, error) {
 	if c.User == "" || trimPassword(c.Password) == "" {
 		g.failed.Add(1)
-		return Login{}, g.asFailedLogin(c.User, Refuse(NoCredentials, phrase.New("login-incomplete", "username and password are required", "需要用户名和密码。")))
+		return Login{}, g.asFailedLogin(c.User, Refusal(NoCredentials, phrase.New("login-incomplete", "username and password are required", "需要用户名和密码。")))
 	}
 	user, err := g.checkPassword(c, true)
 	if err != nil {
@@ -95,7 +95,7 @@ func (g *Guard) checkPassword(c Credentials, login bool) (User, error) {
 }
 
 func errBadCredentials() *Error {
-	return Refuse(BadCredentials, phrase.New("bad-credentials", "unknown user or wrong password", "用户不存在或密码错误"))
+	return Refusal(BadCredentials, phrase.New("bad-credentials", "unknown user or wrong password", "用户不存在或密码错误"))
 }
 
 // becomeFamiliar records that the password of an attempt has worked from its address.
@@ -117,7 +117,7 @@ func (g *Guard) fingerprint(user User, text string) string {
 }
 
 func throttled(wait time.Duration) *Error {
-	refusal := Refuse(Throttled, phrase.New("login-throttled", "too many failed logins from this address: try again in %{seconds}d s",
+	refusal := Refusal(Throttled, phrase.New("login-throttled", "too many failed logins from this address: try again in %{seconds}d s",
 		"登录失败次数过多，请 {seconds} 秒后再试。", int(wait.Seconds())+1))
 	refusal.RetryAfter = wait
 	return refusal

@@ -80,10 +80,10 @@ func (c *AddLogout) check(d *Directory) ([]Logout, error) {
 	}
 	switch {
 	case len(own) >= c.MaxOfUser:
-		return nil, Refuse(Unavailable, phrase.New("logouts-of-user-full", "user %{user}q has reached the limit of %{n}d ended sessions that have not expired",
+		return nil, Refusal(Unavailable, phrase.New("logouts-of-user-full", "user %{user}q has reached the limit of %{n}d ended sessions that have not expired",
 			"{user} 已结束但尚未过期的会话达到了 {n} 个的上限。", c.User, c.MaxOfUser))
 	case ofOthers+len(own) >= c.Max:
-		return nil, Refuse(Unavailable, phrase.New("logouts-full", "the server has reached the limit of %{n}d ended sessions that have not expired",
+		return nil, Refusal(Unavailable, phrase.New("logouts-full", "the server has reached the limit of %{n}d ended sessions that have not expired",
 			"服务端已结束但尚未过期的会话达到了 {n} 个的上限。", c.Max))
 	}
 	return append(own, c.Logout), nil
@@ -107,7 +107,7 @@ func (g *Guard) LogOut(ctx context.Context, cause command.Cause, token string) e
 	s, err := g.verify(token)
 	if refusal, ok := errors.AsType[*Error](err); ok && refusal.unknownKey {
 		// The session may be valid at another site, or at members that are ahead of this one.
-		return Refuse(NotFound, phrase.New("session-foreign", "this server does not know the key that signed the session", "本服务端没有签发该会话的密钥。"))
+		return Refusal(NotFound, phrase.New("session-foreign", "this server does not know the key that signed the session", "本服务端没有签发该会话的密钥。"))
 	}
 	if err != nil {
 		return err
@@ -118,7 +118,7 @@ func (g *Guard) LogOut(ctx context.Context, cause command.Cause, token string) e
 		return nil
 	}
 	if s.id == "" {
-		return Refuse(Invalid, phrase.New("session-without-id", "the session was started by an SDK, not by the console",
+		return Refusal(Invalid, phrase.New("session-without-id", "the session was started by an SDK, not by the console",
 			"该会话是由 SDK 而不是控制台创建的。"))
 	}
 	c := &AddLogout{

@@ -69,11 +69,11 @@ func (g *Guard) verifyNacos(token string) (session, error) {
 	name, _ := UserName(c.Subject)
 	user, ok := g.dir.user(name)
 	if !ok {
-		return session{}, Refuse(BadToken, phrase.New("nacos-token-without-user", "the Nacos token is for the user %{user}q, who does not exist here",
+		return session{}, Refusal(BadToken, phrase.New("nacos-token-without-user", "the Nacos token is for the user %{user}q, who does not exist here",
 			"该 Nacos 令牌属于用户 {user}，但这里没有该用户。", c.Subject))
 	}
 	if user.Source != "" { // the key of Nacos must not bypass the provider
-		return session{}, Refuse(BadToken, phrase.New("nacos-token-not-local",
+		return session{}, Refusal(BadToken, phrase.New("nacos-token-not-local",
 			"a Nacos token is valid only for a local user, and %{user}q logs in through %{source}s: log in again",
 			"Nacos 令牌只对本地用户有效，而 {user} 通过 {source} 登录。请重新登录。", user.Name, user.Source))
 	}

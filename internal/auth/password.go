@@ -57,9 +57,9 @@ func HashPassword(password string) (string, error) {
 	password = trimPassword(password)
 	switch {
 	case password == "":
-		return "", RefuseField(Invalid, "password", phrase.New("password-empty", "the password is empty", "密码不能为空。"))
+		return "", FieldRefusal(Invalid, "password", phrase.New("password-empty", "the password is empty", "密码不能为空。"))
 	case len(password) > maxPassword:
-		return "", RefuseField(Invalid, "password", phrase.New("password-too-long", "the password has %d bytes, and the limit is %{limit}d",
+		return "", FieldRefusal(Invalid, "password", phrase.New("password-too-long", "the password has %d bytes, and the limit is %{limit}d",
 			"密码最多 {limit} 字节。", len(password), maxPassword))
 	}
 	hash, err := bcrypt.GenerateFromPassword([]byte(password), hashCost)
@@ -76,7 +76,7 @@ func CheckPasswordLength(password string, minimum int) error {
 	}
 	why := phrase.New("password-too-short", "the password needs at least %{limit}d characters (login.min-password-length)",
 		"密码至少需要 {limit} 个字符。", minimum)
-	return RefuseField(Invalid, "password", why)
+	return FieldRefusal(Invalid, "password", why)
 }
 
 // hashNewPassword is [HashPassword] for a password that must have the minimum length.

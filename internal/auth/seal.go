@@ -39,7 +39,7 @@ func (g *Guard) Seal(purpose string, value any, ttl time.Duration) (string, erro
 
 // Unseal decodes a text that was sealed for the same purpose into the pointer value.
 func (g *Guard) Unseal(purpose, text string, value any) error {
-	notOurs := Refuse(BadToken, phrase.New("login-unverified", "this server cannot verify the login attempt: log in again", "服务端无法验证这次登录，请重新登录。"))
+	notOurs := Refusal(BadToken, phrase.New("login-unverified", "this server cannot verify the login attempt: log in again", "服务端无法验证这次登录，请重新登录。"))
 	id, encoded, _ := strings.Cut(text, ".")
 	key, ok := g.dir.signingKey(id)
 	data, err := base64.RawURLEncoding.DecodeString(encoded)
@@ -55,7 +55,7 @@ func (g *Guard) Unseal(purpose, text string, value any) error {
 		return notOurs
 	}
 	if g.now().Unix() >= content.Expires {
-		return Refuse(TokenExpired, phrase.New("login-too-slow", "this login has taken too long: start it again", "登录耗时过长，请重新开始。"))
+		return Refusal(TokenExpired, phrase.New("login-too-slow", "this login has taken too long: start it again", "登录耗时过长，请重新开始。"))
 	}
 	return nil
 }

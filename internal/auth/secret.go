@@ -44,7 +44,7 @@ func (a *Accounts) checkSecret(role, resource string) error {
 		return nil
 	}
 	if err := a.sealing.CheckSealing(); err != nil {
-		return RefuseField(Invalid, "resource", phrase.Of(err))
+		return FieldRefusal(Invalid, "resource", phrase.Of(err))
 	}
 	return nil
 }

@@ -52,12 +52,12 @@ func (g *Guard) issue(user User, sessionID string, now time.Time) (string, error
 
 // errBadToken returns the error for a session token that is malformed or forged.
 func errBadToken() *Error {
-	return Refuse(BadToken, phrase.New("token-invalid", "the token is not valid: log in again", "令牌无效，请重新登录。"))
+	return Refusal(BadToken, phrase.New("token-invalid", "the token is not valid: log in again", "令牌无效，请重新登录。"))
 }
 
 // errUnknownKey returns the error for a token that was signed with a key that is not known here.
 func errUnknownKey() *Error {
-	err := Refuse(BadToken, phrase.New("token-foreign", "the token was signed by another server, or with a key that was removed: log in again",
+	err := Refusal(BadToken, phrase.New("token-foreign", "the token was signed by another server, or with a key that was removed: log in again",
 		"令牌由其他服务端签发，或其密钥已被删除，请重新登录。"))
 	err.unknownKey = true
 	return err

@@ -80,7 +80,7 @@ func (g *Guard) verifySignature(s Signature, service string, now time.Time) (Acc
 }
 
 func errBadSignature() *Error {
-	return Refuse(BadCredentials, phrase.New("signature-wrong", "the access key is unknown or the signature is wrong", "访问密钥不存在，或签名不正确。"))
+	return Refusal(BadCredentials, phrase.New("signature-wrong", "the access key is unknown or the signature is wrong", "访问密钥不存在，或签名不正确。"))
 }
 
 // refuseUnknownKey names the key only if it has existed, because people mix up the ID and the secret.
@@ -107,12 +107,12 @@ func (s Signature) check(key AccessKey, service string, now time.Time) *Error {
 		return errBadSignature()
 	}
 	if age := now.Sub(time.UnixMilli(sent)); age > signatureAge || age < -signatureAge {
-		return Refuse(TokenExpired,
+		return Refusal(TokenExpired,
 			phrase.New("signature-old", "the request was signed %{age}s ago by the client's clock: synchronize the clocks of client and server",
 				"按客户端的时钟，请求的签名时间与现在相差 {age}。请同步客户端和服务端的时钟。", age.Round(time.Second)))
 	}
 	if signed != "" && service != "" && signed != service && !strings.HasSuffix(signed, "@@"+service) {
-		return Refuse(BadCredentials, phrase.New("signature-of-other-service", "the request was signed for a different service, %{service}q",
+		return Refusal(BadCredentials, phrase.New("signature-of-other-service", "the request was signed for a different service, %{service}q",
 			"请求的签名属于另一个服务 {service}。", signed))
 	}
 	return nil

@@ -13,7 +13,7 @@ func FuzzListenQuery(f *testing.F) {
 	memberstest.Seed(f,
 		configs.ListenQuery{Key: key("a"), Limit: -1, Namesakes: true},
 		configs.ListenQuery{Address: "10.0.0.1", Looping: true, Refusals: true, Of: &configs.Clients{}},
-		configs.Report{ListenStatuses: make([]configs.ListenStatus, 3), Apps: map[string]configs.Count{"": {Total: -1}}, Refusals: []configs.Refusal{{}}},
+		configs.Report{ListenStatuses: make([]configs.ListenStatus, 3), Apps: map[string]configs.Count{"": {Total: -1}}, Refusals: []configs.RefusedRead{{}}},
 	)
 	f.Fuzz(func(t *testing.T, message []byte) {
 		var all memberstest.Cluster

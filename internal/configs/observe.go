@@ -82,9 +82,9 @@ func (s *Store) hasFetched(address string, version int64) bool {
 	return s.fetches.has(s.fetchHash(address, version))
 }
 
-// Refusal is a read or listen that a user had no permission for. Most SDKs do not report it, and
+// RefusedRead is a read or listen that a user had no permission for. Most SDKs do not report it, and
 // the application runs without its configuration.
-type Refusal struct {
+type RefusedRead struct {
 	User string      `json:"user"`
 	Key  catalog.Key `json:"key"`
 	// SealedFor is set if the user lacks only the permission for the values that were sealed for this configuration.
@@ -101,7 +101,7 @@ const maxRefusals = 100
 type refusals struct {
 	total  atomic.Int64
 	mu     sync.Mutex
-	recent []Refusal // least recent first
+	recent []RefusedRead // least recent first
 }
 
 // NoteRefusal records that client.User may not read a configuration, for doctor and the metrics.
@@ -117,12 +117,12 @@ func (s *Store) noteRefusal(key catalog.Key, client *catalog.Client, sealedFor c
 	}
 	r := &s.refusals
 	r.total.Add(1)
-	next := Refusal{
+	next := RefusedRead{
 		User: strings.Clone(client.User), Key: c.Key, SealedFor: sealedFor, Address: strings.Clone(client.Address), At: s.opts.Now().UnixMilli(), Count: 1,
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if i := slices.IndexFunc(r.recent, func(o Refusal) bool { return o.Key == next.Key && o.User == next.User }); i >= 0 {
+	if i := slices.IndexFunc(r.recent, func(o RefusedRead) bool { return o.Key == next.Key && o.User == next.User }); i >= 0 {
 		next.Count += r.recent[i].Count
 		r.recent = slices.Delete(r.recent, i, i+1)
 	} else if len(r.recent) == maxRefusals {
@@ -133,7 +133,7 @@ func (s *Store) noteRefusal(key catalog.Key, client *catalog.Client, sealedFor c
 
 // Refusals returns the last 100 pairs of user and key that were refused on this member, least
 // recent first.
-func (s *Store) Refusals() []Refusal {
+func (s *Store) Refusals() []RefusedRead {
 	s.refusals.mu.Lock()
 	defer s.refusals.mu.Unlock()
 	return slices.Clone(s.refusals.recent)

@@ -38,7 +38,7 @@ func (s *Store) rejectionOf(e *entry) (rejection, bool) {
 
 // RejectionProblems is a [problem.Source] of the clients of this member that keep refusing a version.
 func (s *Store) RejectionProblems() []problem.Problem {
-	var list []problem.Refusal
+	var list []problem.Rejection
 	s.table.mu.Lock()
 	for e := range s.table.rejections {
 		key, client := e.topic.key().Canonical(), &e.listener.client
@@ -51,7 +51,7 @@ func (s *Store) RejectionProblems() []problem.Problem {
 		if v == nil { // a deletion
 			v = c.Newest()
 		}
-		list = append(list, problem.Refusal{
+		list = append(list, problem.Rejection{
 			App: client.App, Address: client.Address, Since: time.UnixMilli(r.since),
 			Config: &problem.Config{Namespace: key.Namespace, Group: key.Group, DataID: key.DataID, Version: v.Number, Gray: v.GrayName()},
 		})

@@ -40,7 +40,7 @@ type Report struct {
 	Apps     map[string]Count `json:"apps"`
 	Releases map[string]Count `json:"releases"`
 	// Refusals has [Store.Refusals] of each member, if the query asks for them.
-	Refusals []Refusal `json:"refusals,omitempty"`
+	Refusals []RefusedRead `json:"refusals,omitempty"`
 	// Namesakes has listens that wait for the same data ID in a namespace or group that lacks it, if the query asks for them.
 	Namesakes []ListenStatus `json:"namesakes,omitempty"`
 	// Moving has the listens of one member that have Paused or Began, so that the member that asks can count each client once.

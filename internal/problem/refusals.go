@@ -18,9 +18,9 @@ const (
 	maxRefusals = 100
 )
 
-// Refusal says that a client could not apply the version Config, or the list of Service. The server does not learn why,
+// Rejection says that a client could not apply the version Config, or the list of Service. The server does not learn why,
 // because the output of a check can quote secrets.
-type Refusal struct {
+type Rejection struct {
 	App, Address string
 	Since        time.Time
 	Config       *Config
@@ -29,9 +29,9 @@ type Refusal struct {
 
 // OfRefusals returns the problems of the refusals that have lasted. A client has one for its versions and one for its lists in
 // each namespace, because one fault makes it refuse all. The problem names the oldest refusal.
-func OfRefusals(refusals []Refusal, now time.Time) (list []Problem) {
-	refusals = slices.DeleteFunc(refusals, func(r Refusal) bool { return now.Sub(r.Since) < RefusalPatience })
-	slices.SortFunc(refusals, func(a, b Refusal) int { return cmp.Or(a.Since.Compare(b.Since), strings.Compare(a.name(), b.name())) })
+func OfRefusals(refusals []Rejection, now time.Time) (list []Problem) {
+	refusals = slices.DeleteFunc(refusals, func(r Rejection) bool { return now.Sub(r.Since) < RefusalPatience })
+	slices.SortFunc(refusals, func(a, b Rejection) int { return cmp.Or(a.Since.Compare(b.Since), strings.Compare(a.name(), b.name())) })
 	seen := map[string]bool{}
 	for i := 0; i < len(refusals) && len(list) < maxRefusals; i++ {
 		if subject := refusals[i].subject(); !seen[subject] {
@@ -42,21 +42,21 @@ func OfRefusals(refusals []Refusal, now time.Time) (list []Problem) {
 	return list
 }
 
-func (r *Refusal) name() string {
+func (r *Rejection) name() string {
 	if r.Config != nil {
 		return r.Config.Group + "/" + r.Config.DataID
 	}
 	return r.Service.Group + "/" + r.Service.Name
 }
 
-func (r *Refusal) subject() string {
+func (r *Rejection) subject() string {
 	if r.Config != nil {
 		return r.Config.Namespace + "/" + r.Address + "/" + r.App + "/versions"
 	}
 	return r.Service.Namespace + "/" + r.Address + "/" + r.App + "/lists"
 }
 
-func (r *Refusal) problem() Problem {
+func (r *Rejection) problem() Problem {
 	p := Problem{
 		Kind: opsv1.KindUpdateRefused, Subject: r.subject(), Severity: Warning, Since: r.Since, Bad: RefusalPatience,
 		Config: r.Config, Service: r.Service, Hosts: []string{r.Address},

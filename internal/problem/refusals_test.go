@@ -8,10 +8,10 @@ import (
 
 func TestOfRefusals(t *testing.T) {
 	now := time.Unix(1000, 0)
-	ofList := func(address, service string, age time.Duration) Refusal {
-		return Refusal{App: "render:proxy.conf", Address: address, Since: now.Add(-age), Service: &Service{Namespace: "prod", Group: "G", Name: service}}
+	ofList := func(address, service string, age time.Duration) Rejection {
+		return Rejection{App: "render:proxy.conf", Address: address, Since: now.Add(-age), Service: &Service{Namespace: "prod", Group: "G", Name: service}}
 	}
-	list := OfRefusals([]Refusal{
+	list := OfRefusals([]Rejection{
 		ofList("10.0.0.1", "orders", RefusalPatience),
 		ofList("10.0.0.1", "stock", time.Hour),
 		ofList("10.0.0.2", "orders", RefusalPatience-1),

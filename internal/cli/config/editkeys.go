@@ -98,7 +98,7 @@ func (e *keyEditor) edit(ctx context.Context) (_ *draft, err error) {
 	}
 	e.batch.Progress = e.progress("keys edited: %d")
 	e.result, err = e.batch.Apply(ctx, contentOf(e.key.DataID, &e.base.ConfigVersion))
-	if refusal, ok := errors.AsType[*keyedit.Refusal](err); ok {
+	if refusal, ok := errors.AsType[*keyedit.Error](err); ok {
 		return nil, fmt.Errorf("%s: %w. Nothing was changed. %s", e.name(e.key), err, e.wayOut(refusal))
 	}
 	if err != nil {
@@ -143,7 +143,7 @@ func (e *keyEditor) printNotes() {
 }
 
 // wayOut says what the user can do instead of a refused edit.
-func (e *keyEditor) wayOut(refusal *keyedit.Refusal) string {
+func (e *keyEditor) wayOut(refusal *keyedit.Error) string {
 	edit := e.hint("edit", e.key, nil)
 	if e.key.Namespace != e.NamespaceID() { // the target of a copy
 		edit = e.Hint("config edit", []string{"--" + remote.FlagNamespace, e.key.Namespace}, e.key.Group+"/"+e.key.DataID)

@@ -21,7 +21,7 @@ const writeCheckPause = 15 * time.Second
 type write struct {
 	side int
 	what string
-	// check returns an [admin.Refusal] if the server would refuse the change.
+	// check returns an [admin.RequestError] if the server would refuse the change.
 	check func(ctx context.Context, server *admin.Server, namespace string) error
 }
 

@@ -28,7 +28,7 @@ func (c *Client) Nacos() *admin.Server {
 
 // asRefusal returns err, which wraps e, in the form that package admin expects.
 func (e *StatusError) asRefusal(err error) error {
-	return &admin.Refusal{Status: e.Status, UnknownPath: e.UnknownPath(), Err: err}
+	return &admin.RequestError{Status: e.Status, UnknownPath: e.UnknownPath(), Err: err}
 }
 
 // Product returns the name and version of the server, if it reports them.

@@ -39,7 +39,7 @@ type Outcome struct {
 	Text       string
 	Changed    []Edit
 	LeftBehind []string
-	BelowList  []*Refusal
+	BelowList  []*Error
 }
 
 // Compute is [Batch.Apply] for a server. It waits for its turn in the budget of the request, and gives that turn up

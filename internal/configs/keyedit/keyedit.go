@@ -55,20 +55,20 @@ func (c Content) ShowsKeys() bool {
 	return syntax.HasKeys(c.Type, c.DataID) && c.DataKey == "" && !catalog.Key{DataID: c.DataID}.IsCipher()
 }
 
-// Refusal is the error for an edit that cannot be made.
-type Refusal struct {
+// Error is the error for an edit that cannot be made.
+type Error struct {
 	Edit Edit
 	Err  error
 }
 
 // Error returns the reason, which names the key.
-func (r *Refusal) Error() string { return r.Err.Error() }
+func (r *Error) Error() string { return r.Err.Error() }
 
 // Unwrap returns Err.
-func (r *Refusal) Unwrap() error { return r.Err }
+func (r *Error) Unwrap() error { return r.Err }
 
 // Objection returns the objection to an edit in [Result.BelowList]. name is the subject of its configuration.
-func (r *Refusal) Objection(name string) confirm.Objection {
+func (r *Error) Objection(name string) confirm.Objection {
 	why := phrase.New("in-config", "%{name}.600s: %{cause}v", "{name}：{cause}", name, phrase.Of(r.Err))
 	return confirm.Objection{Kind: confirm.BelowList, Subject: name + ":" + r.Edit.Key, Why: why}
 }
@@ -93,11 +93,11 @@ type Result struct {
 	// LeftBehind has the keys of the source that the copies use as placeholders, and that the result lacks.
 	// They get only a [Warning], because the application may have them from another file.
 	LeftBehind []string
-	// BelowList has the edits that have added a property below a list; see [Refusal.Objection].
-	BelowList []*Refusal
+	// BelowList has the edits that have added a property below a list; see [Error.Objection].
+	BelowList []*Error
 }
 
-// Apply makes the edits in their order. Its error is a [*Refusal], a [*ChangedError], or that of ctx or of [Batch.Seal].
+// Apply makes the edits in their order. Its error is a [*Error], a [*ChangedError], or that of ctx or of [Batch.Seal].
 //
 // A later call, with a newer version, succeeds only if all named keys are as they were in the first call. So a
 // repetition never overwrites what somebody else has done to one of these keys.
@@ -118,7 +118,7 @@ func (b *Batch) apply(ctx context.Context, target Content, check func(*syntax.Fi
 		return Result{}, err
 	}
 	var changed []Edit
-	var belowList []*Refusal
+	var belowList []*Error
 	for i, e := range b.Edits {
 		if err := w.prepare(ctx, e.Op); err != nil {
 			return Result{}, err
@@ -131,7 +131,7 @@ func (b *Batch) apply(ctx context.Context, target Content, check func(*syntax.Fi
 			err = check(after)
 		}
 		if err != nil {
-			return Result{}, &Refusal{e, err}
+			return Result{}, &Error{e, err}
 		}
 		if e.IsSealed && e.Value != "" { // an empty value has nothing to hide
 			if after, _, err = after.Seal(e.Key, b.Seal); err != nil {
@@ -140,7 +140,7 @@ func (b *Batch) apply(ctx context.Context, target Content, check func(*syntax.Fi
 		}
 		if after != w.file && e.Op != Delete {
 			if err := w.file.CheckNotBelowList(e.Key); err != nil {
-				belowList = append(belowList, &Refusal{e, err})
+				belowList = append(belowList, &Error{e, err})
 			}
 		}
 		if after != w.file {
@@ -204,7 +204,7 @@ func checkUnused(ctx context.Context, w *workspace, deleted []string) error {
 			return err
 		}
 		if err := w.file.CheckUnused(key); err != nil {
-			return &Refusal{Edit{Op: Delete, Key: key}, err}
+			return &Error{Edit{Op: Delete, Key: key}, err}
 		}
 	}
 	return nil

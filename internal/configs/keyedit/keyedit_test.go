@@ -32,7 +32,7 @@ func TestApply(t *testing.T) {
 	} {
 		b := &Batch{Edits: c.edits, Source: yaml("c: {d: 3}")}
 		got, err := b.Compute(t.Context(), yaml(target))
-		if _, refused := errors.AsType[*Refusal](err); refused != (c.refusal != "") || !strings.Contains(fmt.Sprint(err), c.refusal) {
+		if _, refused := errors.AsType[*Error](err); refused != (c.refusal != "") || !strings.Contains(fmt.Sprint(err), c.refusal) {
 			t.Errorf("%v: got the error %v, want %q", c.edits, err, c.refusal)
 		}
 		if message := Describe(got.Changed, "test"); got.Text != c.want || message != c.message {

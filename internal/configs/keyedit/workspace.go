@@ -20,7 +20,7 @@ type workspace struct {
 func (w *workspace) readTarget() (err error) {
 	if w.file, err = w.target.Read(); err != nil {
 		first := w.batch.Edits[0]
-		return &Refusal{first, phrase.Errorf("keys-unreadable", "cannot change the key %{key}.300q: %{cause}w", "无法修改键“{key}”：{cause}", first.Key, err)}
+		return &Error{first, phrase.Errorf("keys-unreadable", "cannot change the key %{key}.300q: %{cause}w", "无法修改键“{key}”：{cause}", first.Key, err)}
 	}
 	return nil
 }
@@ -35,7 +35,7 @@ func (w *workspace) readSource() (err error) {
 		w.source, err = w.batch.Source.Read()
 	}
 	if err != nil {
-		return &Refusal{w.batch.Edits[0], phrase.Errorf("keys-source-unreadable", "cannot read the source: %{cause}w", "无法读取来源：{cause}", err)}
+		return &Error{w.batch.Edits[0], phrase.Errorf("keys-source-unreadable", "cannot read the source: %{cause}w", "无法读取来源：{cause}", err)}
 	}
 	return nil
 }

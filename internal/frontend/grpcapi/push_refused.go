@@ -31,7 +31,7 @@ type refusals struct {
 // noteRefusal implements refusable.
 func (d *delivery) noteRefusal(body []byte) {
 	c := d.client
-	r := registry.Refusal{Revision: d.revision, Since: c.api.core.Now().Wall}
+	r := registry.RefusedList{Revision: d.revision, Since: c.api.core.Now().Wall}
 	if !isRender(d.sub) {
 		d.sub.Refuse(r)
 		return
@@ -50,7 +50,7 @@ func (d *delivery) noteRefusal(body []byte) {
 
 // RefusalProblems is a [problem.Source] of the `rollcall render` commands at this member that keep refusing a list.
 func (a *API) RefusalProblems() []problem.Problem {
-	var list []problem.Refusal
+	var list []problem.Rejection
 	a.refusals.mu.Lock()
 	defer a.refusals.mu.Unlock()
 	for s := range a.refusals.subs {
@@ -59,7 +59,7 @@ func (a *API) RefusalProblems() []problem.Problem {
 			delete(a.refusals.subs, s)
 			continue
 		}
-		list = append(list, problem.Refusal{
+		list = append(list, problem.Rejection{
 			App: s.App, Address: r.Address, Since: time.UnixMilli(r.Since),
 			Service: &problem.Service{Namespace: s.Service.Namespace, Group: s.Service.Group, Name: s.Service.Name},
 		})

@@ -13,7 +13,7 @@ import (
 // trialName is the configuration or service that such a request names.
 const trialName = "rollcall-mirror-write-check"
 
-// CheckPublish returns a [*Refusal] if the server would not let the user publish in a group.
+// CheckPublish returns a [*RequestError] if the server would not let the user publish in a group.
 func (s *Server) CheckPublish(ctx context.Context, namespace, group string) error {
 	d, err := s.dialect(ctx)
 	if err != nil {
@@ -24,7 +24,7 @@ func (s *Server) CheckPublish(ctx context.Context, namespace, group string) erro
 	return s.tryIncomplete(ctx, d, formRequest(http.MethodPost, w.path, w.key))
 }
 
-// CheckRegister returns a [*Refusal] if the server would not let the user register in a group.
+// CheckRegister returns a [*RequestError] if the server would not let the user register in a group.
 func (s *Server) CheckRegister(ctx context.Context, namespace, group string) error {
 	d, err := s.dialect(ctx)
 	if err != nil {

@@ -33,11 +33,11 @@ type Request struct {
 }
 
 // Caller sends a request and returns the body of a successful answer. It returns other answers as
-// a [*Refusal]. It must be safe for concurrent use.
+// a [*RequestError]. It must be safe for concurrent use.
 type Caller func(ctx context.Context, r Request) ([]byte, error)
 
-// Refusal is an error that concerns one request. Other requests may succeed.
-type Refusal struct {
+// RequestError is an error that concerns one request. Other requests may succeed.
+type RequestError struct {
 	Status int // of the answer; 0 if the request was not sent
 	// UnknownPath is true if the server does not have the call.
 	UnknownPath bool
@@ -46,24 +46,24 @@ type Refusal struct {
 	code int // in the envelope of a v3 answer with status 200
 }
 
-func (e *Refusal) Error() string { return e.Err.Error() }
-func (e *Refusal) Unwrap() error { return e.Err }
+func (e *RequestError) Error() string { return e.Err.Error() }
+func (e *RequestError) Unwrap() error { return e.Err }
 
-func refuse(format string, args ...any) error { return &Refusal{Err: fmt.Errorf(format, args...)} }
+func refuse(format string, args ...any) error { return &RequestError{Err: fmt.Errorf(format, args...)} }
 
-// Refused reports whether err is a [*Refusal].
+// Refused reports whether err is a [*RequestError].
 func Refused(err error) bool {
-	_, ok := errors.AsType[*Refusal](err)
+	_, ok := errors.AsType[*RequestError](err)
 	return ok
 }
 
 func unknownPath(err error) bool {
-	r, ok := errors.AsType[*Refusal](err)
+	r, ok := errors.AsType[*RequestError](err)
 	return ok && r.UnknownPath
 }
 
 func hasStatus(err error, statuses ...int) bool {
-	r, ok := errors.AsType[*Refusal](err)
+	r, ok := errors.AsType[*RequestError](err)
 	for _, status := range statuses {
 		if ok && r.Status == status {
 			return true

@@ -85,7 +85,7 @@ func TestTwoRowsOfTheDefaultNamespace(t *testing.T) {
 func TestOtherAnswersAreNoAbsence(t *testing.T) {
 	t.Parallel()
 	for body, failure := range map[string]error{
-		"":                        &Refusal{Status: http.StatusNotFound, UnknownPath: true, Err: errors.New("404 Not Found")},
+		"":                        &RequestError{Status: http.StatusNotFound, UnknownPath: true, Err: errors.New("404 Not Found")},
 		"<html>maintenance":       nil,
 		`{"message":"come back"}`: nil,
 	} {
@@ -109,7 +109,7 @@ func TestAbsence(t *testing.T) {
 		{400, "service not exist", false, true},
 		{403, "service not exist", false, false},
 	} {
-		err := &Refusal{Status: c.status, Err: errors.New(c.text)}
+		err := &RequestError{Status: c.status, Err: errors.New(c.text)}
 		if absent(err) != c.config || serviceAbsent(err) != c.service {
 			t.Errorf("%+v: absent %t, serviceAbsent %t", c, absent(err), serviceAbsent(err))
 		}

@@ -49,7 +49,7 @@ func (n *oneRow) answer(r Request) (any, error) {
 	case r.Method == http.MethodPost:
 		return true, n.publish(r)
 	case isBeta && n.beta == "":
-		return nil, &Refusal{Status: http.StatusNotFound, Err: errors.New("Config is not in beta")}
+		return nil, &RequestError{Status: http.StatusNotFound, Err: errors.New("Config is not in beta")}
 	case isBeta:
 		return row{Content: n.beta, BetaIps: "10.0.0.9"}, nil
 	case r.Query.Has("nid"):
@@ -72,7 +72,7 @@ func (n *oneRow) publish(r Request) error {
 		text = "Cas publish fail, server md5 may have changed"
 	}
 	if text != "" {
-		return &Refusal{Status: http.StatusInternalServerError, Err: errors.New(text)}
+		return &RequestError{Status: http.StatusInternalServerError, Err: errors.New(text)}
 	}
 	form, err := url.ParseQuery(string(r.Body))
 	n.content = form.Get("content")

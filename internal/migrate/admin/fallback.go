@@ -75,7 +75,7 @@ func (s *Server) exchange(ctx context.Context, r Request) ([]byte, error) {
 		Data    json.RawMessage
 	}
 	if err := s.decode(answer, &envelope); err != nil {
-		return nil, &Refusal{Status: http.StatusOK, Err: err}
+		return nil, &RequestError{Status: http.StatusOK, Err: err}
 	}
 	if envelope.Code == 0 || envelope.Code == http.StatusOK {
 		return envelope.Data, nil
@@ -83,7 +83,7 @@ func (s *Server) exchange(ctx context.Context, r Request) ([]byte, error) {
 	var detail string
 	_ = json.Unmarshal(envelope.Data, &detail) // it may be missing
 	text := strings.TrimSuffix(envelope.Message+": "+detail, ": ")
-	return nil, &Refusal{Status: http.StatusOK, code: envelope.Code, Err: fmt.Errorf("%s answered %.400q to %s", s.Name, text, r.Path)}
+	return nil, &RequestError{Status: http.StatusOK, code: envelope.Code, Err: fmt.Errorf("%s answered %.400q to %s", s.Name, text, r.Path)}
 }
 
 // The paths at which Nacos reports its version: before 3, in 3.x, and at the console of 3.x.

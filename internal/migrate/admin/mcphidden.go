@@ -11,7 +11,7 @@ import (
 // mcpPart matches GROUP/DATAID of the configurations of an MCP server. It captures the server's ID and the version, which an index lacks.
 var mcpPart = regexp.MustCompile(`^mcp-[a-z-]+/([[:xdigit:]]+(?:-[[:xdigit:]]+){4})-(?:mcp-versions|(.+)-mcp-(?:server|tools|resources))\.json$`)
 
-// CheckPublic returns a [*Refusal] if a configuration belongs to an MCP server or version that Nacos 3.3 hides from clients, or
+// CheckPublic returns a [*RequestError] if a configuration belongs to an MCP server or version that Nacos 3.3 hides from clients, or
 // if Nacos does not say. Nacos keeps that fact outside of the configurations, so a copy would be readable.
 func (s *Server) CheckPublic(ctx context.Context, key Key) error {
 	parts := mcpPart.FindStringSubmatch(key.Group + "/" + key.DataID)

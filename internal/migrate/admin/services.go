@@ -278,7 +278,7 @@ func (s *Server) beatV3(ctx context.Context, name sdk.Service, i sdk.Instance) e
 	const instanceNotFound = 21003
 	form := with(nameOf(name), "ip", i.IP, "port", strconv.Itoa(int(i.Port)), "clusterName", i.Cluster, "heartBeat", "true")
 	err := s.submit(ctx, http.MethodPost, instanceClientV3, form)
-	if refusal, ok := errors.AsType[*Refusal](err); !ok || refusal.code != instanceNotFound {
+	if refusal, ok := errors.AsType[*RequestError](err); !ok || refusal.code != instanceNotFound {
 		return err
 	}
 	i.Ephemeral = true

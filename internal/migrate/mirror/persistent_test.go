@@ -44,7 +44,7 @@ func (c *memoryAdmin) Instances(context.Context, rollcall.Service) ([]rollcall.I
 
 func (c *memoryAdmin) Register(_ context.Context, _ rollcall.Service, i rollcall.Instance) error {
 	if c.isFull && admin.HasDrainMark(&i) {
-		return &admin.Refusal{Err: errors.New("the metadata is too long")}
+		return &admin.RequestError{Err: errors.New("the metadata is too long")}
 	}
 	if c.refusal == nil && !c.drops {
 		c.instance = &i

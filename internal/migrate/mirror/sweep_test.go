@@ -30,7 +30,7 @@ func (s *countingStore) CountConfigs(ctx context.Context, namespace string) (int
 	s.counts.Add(1)
 	switch {
 	case namespace == admin.AllNamespaces && s.refusesTotal:
-		return 0, &admin.Refusal{Err: errors.New("illegal namespace")}
+		return 0, &admin.RequestError{Err: errors.New("illegal namespace")}
 	case namespace == admin.AllNamespaces, namespace == admin.Public:
 		return s.memoryStore.CountConfigs(ctx, namespace)
 	default:
@@ -46,7 +46,7 @@ func (s *countingStore) Config(ctx context.Context, key admin.Listed, hint admin
 func (s *countingStore) Write(ctx context.Context, changes ...admin.Change) error {
 	s.writes.Add(1)
 	if s.refusesWrites {
-		return &admin.Refusal{Err: errors.New("too large")}
+		return &admin.RequestError{Err: errors.New("too large")}
 	}
 	return s.memoryStore.Write(ctx, changes...)
 }

@@ -23,7 +23,7 @@ func fakeServer(answers map[string]string, changes *[]string) *admin.Server {
 		if r.Path == "/rollcall/v1/revocation" {
 			return []byte(`{"known":true}`), nil
 		}
-		return nil, &admin.Refusal{Status: http.StatusNotFound, UnknownPath: true, Err: fmt.Errorf("no path %s", r.Path)}
+		return nil, &admin.RequestError{Status: http.StatusNotFound, UnknownPath: true, Err: fmt.Errorf("no path %s", r.Path)}
 	})
 }
 

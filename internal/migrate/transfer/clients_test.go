@@ -22,7 +22,7 @@ func busyNacos(threads int, each time.Duration) *admin.Server {
 			return []byte(`{"status":"UP"}`), nil
 		}
 		if r.Path != "/nacos/v1/cs/configs/listener" {
-			return nil, &admin.Refusal{Status: http.StatusNotFound, UnknownPath: true, Err: errors.New("no such path")}
+			return nil, &admin.RequestError{Status: http.StatusNotFound, UnknownPath: true, Err: errors.New("no such path")}
 		}
 		collected := make(chan struct{})
 		go func() {
@@ -125,7 +125,7 @@ func TestSubscriberOfAServiceWithoutInstances(t *testing.T) {
 	} {
 		from := admin.New("old", func(_ context.Context, r admin.Request) ([]byte, error) {
 			if answers[r.Path] == "" {
-				return nil, &admin.Refusal{Status: http.StatusNotFound, UnknownPath: true, Err: errors.New("no such path")}
+				return nil, &admin.RequestError{Status: http.StatusNotFound, UnknownPath: true, Err: errors.New("no such path")}
 			}
 			return []byte(answers[r.Path]), nil
 		})

@@ -40,7 +40,7 @@ func TestFirstDifference(t *testing.T) {
 func TestTargetThatDoesNotListMCPServers(t *testing.T) {
 	for _, status := range []int{http.StatusNotImplemented, http.StatusForbidden, http.StatusServiceUnavailable} {
 		r := run{Options: Options{Mode: Verify}, from: admin.New("old", nil), to: admin.New("new", func(context.Context, admin.Request) ([]byte, error) {
-			return nil, &admin.Refusal{Status: status, Err: errors.New("refused")}
+			return nil, &admin.RequestError{Status: status, Err: errors.New("refused")}
 		})}
 		if err := r.mcpServers(t.Context(), "dev", 2); err != nil {
 			t.Fatal(err)

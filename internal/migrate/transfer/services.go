@@ -239,7 +239,7 @@ func (r *run) replace(ctx context.Context, name rollcall.Service, want rollcall.
 	case r.overwrites(Services):
 		return r.to.Update(ctx, name, want)
 	default:
-		return &admin.Refusal{Err: fmt.Errorf("an operator has changed it in %s; --overwrite-only services discards that change", r.to.Name)}
+		return &admin.RequestError{Err: fmt.Errorf("an operator has changed it in %s; --overwrite-only services discards that change", r.to.Name)}
 	}
 }
 

@@ -25,7 +25,7 @@ func TestUnlistedInstances(t *testing.T) {
 			case "/nacos/v1/ns/catalog/services":
 				return fmt.Appendf(nil, `{"count":1,"serviceList":[{"name":"orders","groupName":"g","ipCount":%d}]}`, tt.countNow), nil
 			}
-			return nil, &admin.Refusal{Status: http.StatusNotFound, UnknownPath: true, Err: errors.New("unknown path")}
+			return nil, &admin.RequestError{Status: http.StatusNotFound, UnknownPath: true, Err: errors.New("unknown path")}
 		})}
 		err := r.leaveOutUnlisted(t.Context(), rollcall.Service{Namespace: "dev", Group: "g", Name: "orders"}, 2, 3)
 		if err != nil || len(r.report.LeftOut) != tt.want {

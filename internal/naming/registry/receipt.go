@@ -18,11 +18,11 @@ type Receipt struct {
 	Reason     string
 	ReasonCode phrase.Code
 	// Refusal is nil unless the subscriber has refused a push, and has acknowledged none since.
-	Refusal *Refusal
+	Refusal *RefusedList
 }
 
-// Refusal says that a subscriber could not apply a list. It is immutable.
-type Refusal struct {
+// RefusedList says that a subscriber could not apply a list. It is immutable.
+type RefusedList struct {
 	// Revision is that of the last refused list. Since is the time of the first, in wall-clock milliseconds.
 	Revision, Since int64
 	// Address is where the client runs.
@@ -42,7 +42,7 @@ type (
 		revision int64
 		reason   string
 		code     phrase.Code
-		refusal  *Refusal
+		refusal  *RefusedList
 	}
 )
 
@@ -91,7 +91,7 @@ func (s *Subscriber) PushFailed(revision int64, reason phrase.Phrase) bool {
 }
 
 // Refuse records that s could not apply a list, unless it has acknowledged that revision or refused a later one.
-func (s *Subscriber) Refuse(r Refusal) {
+func (s *Subscriber) Refuse(r RefusedList) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if r.Revision != 0 && r.Revision <= s.acknowledged.revision {

@@ -18,7 +18,7 @@ func TestRefusalFollowsTheNewestAnswer(t *testing.T) {
 		{false, 0, 0}, // the service has gone
 	} {
 		if step.isRefused {
-			s.Refuse(Refusal{Revision: step.revision, Since: int64(n + 1)})
+			s.Refuse(RefusedList{Revision: step.revision, Since: int64(n + 1)})
 			s.PushFailed(step.revision, PushRefused())
 		} else {
 			s.Acknowledge(step.revision, 0, 0)

@@ -66,7 +66,7 @@ func (c *Callers) addProxy(service *drainedService, s *registry.Subscriber, file
 }
 
 // addRefusal adds the refusal of a proxy for each drained instance that it keeps in use.
-func (c *Callers) addRefusal(service *drainedService, file string, r *registry.Refusal) {
+func (c *Callers) addRefusal(service *drainedService, file string, r *registry.RefusedList) {
 	for _, key := range service.Instances {
 		isKey := func(addr string) bool {
 			host, hasPort := strings.CutSuffix(addr, ":"+strconv.Itoa(int(key.Port)))

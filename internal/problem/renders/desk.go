@@ -158,7 +158,7 @@ func (d *Desk) Report(ctx context.Context, from Sender, report *opsv1.RenderRepo
 }
 
 func errForbidden() error {
-	return auth.Refuse(auth.Forbidden, phrase.New("render-report-forbidden",
+	return auth.Refusal(auth.Forbidden, phrase.New("render-report-forbidden",
 		"to report on a file, you need read permission for a service or a configuration in it", "报告文件的状态需要对其中的某个服务或配置有读权限。"))
 }
 

@@ -172,7 +172,7 @@ func (d *Desk) Silence(ctx context.Context, user User, r Request) (opsv1.Silence
 func (s *silence) beginAtProblem(open []problem.Problem, rights *auth.Rights) error {
 	named := filter(open, func(p *problem.Problem) bool { return s.covers(p) && mayRead(rights, p) })
 	if len(named) == 0 {
-		return auth.Refuse(auth.NotFound, phrase.New("silence-problem-not-found",
+		return auth.Refusal(auth.NotFound, phrase.New("silence-problem-not-found",
 			"problem: %{id}.300q is not open; `rollcall problems --json` lists the IDs of the open problems", "问题“{id}”不存在，可能已经结束。", s.Problem))
 	}
 	s.Problem, s.Namespace, s.Severity = named[0].Key(), named[0].Namespace(), problem.Note
@@ -221,7 +221,7 @@ func (d *Desk) EndSilence(ctx context.Context, user User, id int64) error {
 	case i < 0:
 		return ErrNoSilence
 	case !visible[i].MayEnd:
-		return auth.Refuse(auth.Forbidden, phrase.New("silence-end-forbidden", "to end a silence, you need write permission for everything that the silence covers",
+		return auth.Refusal(auth.Forbidden, phrase.New("silence-end-forbidden", "to end a silence, you need write permission for everything that the silence covers",
 			"结束静默需要对它覆盖的全部内容有写权限。"))
 	}
 	_, err := d.propose(ctx, user, entry{Name: commandEndSilence, ID: id})
@@ -290,7 +290,7 @@ func (d *Desk) entriesOf(user User, target Target) ([]*problem.Problem, error) {
 	open := d.Open()
 	named := filter(open, func(p *problem.Problem) bool { return target.names(p) && mayRead(user.Rights, p) })
 	if len(named) == 0 {
-		return nil, auth.Refuse(auth.NotFound, phrase.New("problem-not-found",
+		return nil, auth.Refusal(auth.NotFound, phrase.New("problem-not-found",
 			"%{name}.128q has no open problem in the namespace %s; `rollcall problems` lists the open problems",
 			"“{name}”没有未结束的问题。", target.Name, target.Namespace))
 	}
@@ -298,10 +298,10 @@ func (d *Desk) entriesOf(user User, target Target) ([]*problem.Problem, error) {
 		switch p := ofServer[0]; {
 		case mayWrite(user.Rights, p):
 		case p.Namespace() != "":
-			return nil, auth.Refuse(auth.Forbidden, phrase.New("resolve-file-forbidden", "to resolve the problem of this file, you need write permission for %{name}q",
+			return nil, auth.Refusal(auth.Forbidden, phrase.New("resolve-file-forbidden", "to resolve the problem of this file, you need write permission for %{name}q",
 				"把该文件的问题标记为符合预期需要对“{name}”有写权限。", resourceOf(p).Name))
 		default:
-			return nil, auth.Refuse(auth.Forbidden, phrase.New("resolve-needs-admin", "only administrators may resolve a problem of the server",
+			return nil, auth.Refusal(auth.Forbidden, phrase.New("resolve-needs-admin", "only administrators may resolve a problem of the server",
 				"只有管理员可以把服务端的问题标记为符合预期。"))
 		}
 		return ofServer, nil
@@ -320,7 +320,7 @@ func (d *Desk) entriesOf(user User, target Target) ([]*problem.Problem, error) {
 		return p.Incident == incidents[0].Lead().Incident && isResolvable(p)
 	})
 	if slices.ContainsFunc(entries, func(p *problem.Problem) bool { return !mayWrite(user.Rights, p) }) {
-		return nil, auth.Refuse(auth.Forbidden, phrase.New("resolve-forbidden",
+		return nil, auth.Refusal(auth.Forbidden, phrase.New("resolve-forbidden",
 			"to resolve a problem, you need write permission for all affected services and for any suspected configuration",
 			"标记为符合预期需要对该问题的所有服务以及可疑版本所属的配置有写权限。"))
 	}

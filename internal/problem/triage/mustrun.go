@@ -43,7 +43,7 @@ func (d *Desk) SetMustRun(ctx context.Context, user User, app opsv1.ApplicationN
 		services = []string{key.Name}
 	}
 	if slices.ContainsFunc(services, func(name string) bool { return !allowsService(user.Rights, auth.Write, key, name) }) {
-		return auth.Refuse(auth.Forbidden, phrase.New("must-run-forbidden", "must-run needs write permission for all services of the application",
+		return auth.Refusal(auth.Forbidden, phrase.New("must-run-forbidden", "must-run needs write permission for all services of the application",
 			"设置“必须运行”需要此应用所有服务的写权限。"))
 	}
 	e := markEntry{Name: commandUnmark, Time: d.Now().UnixMilli(), Cause: user.Cause, App: app}

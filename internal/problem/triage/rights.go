@@ -79,11 +79,11 @@ func maySilence(rights *auth.Rights, scope *opsv1.SilenceScope, selected []*prob
 // refuseSilence returns the error for a user who may not make a silence.
 func refuseSilence(scope *opsv1.SilenceScope) error {
 	if isServerWide(scope) {
-		return auth.Refuse(auth.Forbidden, phrase.New("silence-forbidden",
+		return auth.Refusal(auth.Forbidden, phrase.New("silence-forbidden",
 			"only administrators may silence problems across the whole server. To silence your own services, specify a namespace or an application",
 			"静默需要对它覆盖的所有服务和配置有写权限。只有管理员可以静默服务端的问题。请把范围限定为您自己的命名空间或应用。"))
 	}
-	return auth.Refuse(auth.Forbidden, phrase.New("silence-forbidden",
+	return auth.Refusal(auth.Forbidden, phrase.New("silence-forbidden",
 		"you need write permission for all services and configurations that this silence covers. Limit the silence to your own namespace or application",
 		"静默需要对它覆盖的所有服务和配置有写权限。只有管理员可以静默服务端的问题。请把范围限定为您自己的命名空间或应用。"))
 }

@@ -33,13 +33,13 @@ func (g *Limiter) Limit(inAll, ofAddress int) {
 	g.maxFrom = ofAddress
 }
 
-// Refusal is the limit that a connection exceeds. Its text is for the client.
-type Refusal struct {
+// LimitError is the limit that a connection exceeds. Its text is for the client.
+type LimitError struct {
 	OfAddress bool // the limit is that of one address, otherwise that of all
 	Limit     int
 }
 
-func (r *Refusal) Error() string {
+func (r *LimitError) Error() string {
 	if r.OfAddress {
 		return fmt.Sprintf("too many connections from this address: at most %d", r.Limit)
 	}
@@ -48,12 +48,12 @@ func (r *Refusal) Error() string {
 
 // Enter admits a connection whose address is not known yet, or returns why it is refused.
 // [Limiter.Leave] must follow for each one that was admitted.
-func (g *Limiter) Enter() *Refusal {
+func (g *Limiter) Enter() *LimitError {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.max > 0 && g.total >= g.max {
 		g.refusedInAll++
-		return &Refusal{Limit: g.max}
+		return &LimitError{Limit: g.max}
 	}
 	g.total++
 	return nil
@@ -69,12 +69,12 @@ func (g *Limiter) Leave() {
 // EnterFrom admits a connection from an address, or returns why it is refused.
 // [Limiter.LeaveFrom] must follow for each one that was admitted. Connections without an IP
 // address, such as those in memory, are not limited.
-func (g *Limiter) EnterFrom(ip netip.Addr) *Refusal {
+func (g *Limiter) EnterFrom(ip netip.Addr) *LimitError {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.maxFrom > 0 && ip.IsValid() && g.from[ip] >= g.maxFrom {
 		g.refusedAddress++
-		return &Refusal{OfAddress: true, Limit: g.maxFrom}
+		return &LimitError{OfAddress: true, Limit: g.maxFrom}
 	}
 	g.from[ip]++
 	return nil
@@ -92,7 +92,7 @@ func (g *Limiter) LeaveFrom(ip netip.Addr) {
 
 // Admit does both [Limiter.Enter] and [Limiter.EnterFrom]. [Limiter.Release] must follow for each
 // connection that was admitted.
-func (g *Limiter) Admit(ip netip.Addr) *Refusal {
+func (g *Limiter) Admit(ip netip.Addr) *LimitError {
 	if r := g.Enter(); r != nil {
 		return r
 	}

@@ -14,16 +14,16 @@ func TestLimits(t *testing.T) {
 	g := New(2, 2)
 	here := netip.MustParseAddr("10.0.0.1")
 	there := netip.MustParseAddr("10.0.0.2")
-	from := func(ip netip.Addr) func() *Refusal { return func() *Refusal { return g.EnterFrom(ip) } }
+	from := func(ip netip.Addr) func() *LimitError { return func() *LimitError { return g.EnterFrom(ip) } }
 	for i, step := range []struct {
 		do   string
-		got  func() *Refusal
+		got  func() *LimitError
 		want string
 	}{
 		{"enter", g.Enter, ""},
 		{"enter", g.Enter, ""},
 		{"enter", g.Enter, ofAll},
-		{"leave", func() *Refusal { g.Leave(); return g.Enter() }, ""},
+		{"leave", func() *LimitError { g.Leave(); return g.Enter() }, ""},
 		{"from here", from(here), ""},
 		{"from here", from(here), ""},
 		{"from here", from(here), ofAddress},
@@ -31,7 +31,7 @@ func TestLimits(t *testing.T) {
 		{"from nowhere", from(netip.Addr{}), ""},
 		{"from nowhere", from(netip.Addr{}), ""},
 		{"from nowhere", from(netip.Addr{}), ""},
-		{"one leaves", func() *Refusal { g.LeaveFrom(here); return g.EnterFrom(here) }, ""},
+		{"one leaves", func() *LimitError { g.LeaveFrom(here); return g.EnterFrom(here) }, ""},
 	} {
 		text := ""
 		if r := step.got(); r != nil {

@@ -30,7 +30,7 @@ func (s *Server) Refused() (total, perAddress uint64) {
 // refuse answers a client that exceeds a connection limit, and closes its connection.
 // It waits for the request first, because clients treat an answer that arrives before
 // their request as a broken connection.
-func (s *Server) refuse(nc net.Conn, prefix []byte, r *admission.Refusal) {
+func (s *Server) refuse(nc net.Conn, prefix []byte, r *admission.LimitError) {
 	defer func() { _ = nc.Close() }()
 	if !s.admission.StartRefusing() {
 		return

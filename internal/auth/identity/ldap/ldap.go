@@ -67,7 +67,7 @@ func New(cfg Config, certificates *certs.Set, logger *slog.Logger) (d *Directory
 // Verify implements [auth.PasswordVerifier]. Its errors are for anonymous callers, so they tell
 // nothing about the directory and its users.
 func (d *Directory) Verify(ctx context.Context, name, password string) (person auth.Person, err error) {
-	wrong := auth.Refuse(auth.BadCredentials, phrase.New("bad-credentials", "unknown user or wrong password", "用户不存在或密码错误"))
+	wrong := auth.Refusal(auth.BadCredentials, phrase.New("bad-credentials", "unknown user or wrong password", "用户不存在或密码错误"))
 	if password == "" {
 		return person, wrong // many directories accept it as an anonymous bind
 	}
@@ -81,7 +81,7 @@ func (d *Directory) Verify(ctx context.Context, name, password string) (person a
 	case <-time.After(d.cfg.Timeout):
 		return person, errBusy()
 	}
-	unavailable := auth.Refuse(auth.Unavailable, phrase.New("ldap-unavailable",
+	unavailable := auth.Refusal(auth.Unavailable, phrase.New("ldap-unavailable",
 		"the LDAP directory cannot be used now: try again. Administrators can see the cause with `rollcall doctor`", "LDAP 暂时不可用，请稍后重试。"))
 	if at := d.failedAt.Load(); at != nil && time.Since(*at) < retryPause {
 		return person, unavailable
@@ -116,7 +116,7 @@ func (d *Directory) Verify(ctx context.Context, name, password string) (person a
 }
 
 func errBusy() error {
-	return auth.Refuse(auth.Unavailable, phrase.New("ldap-unavailable", "too many logins are waiting for the LDAP directory: try again",
+	return auth.Refusal(auth.Unavailable, phrase.New("ldap-unavailable", "too many logins are waiting for the LDAP directory: try again",
 		"LDAP 暂时不可用，请稍后重试。"))
 }
 
@@ -243,11 +243,11 @@ func (d *Directory) findUser(conn *goldap.Conn, name string) (*goldap.Entry, err
 	})
 	switch {
 	case goldap.IsErrorWithCode(err, goldap.LDAPResultSizeLimitExceeded), err == nil && len(found.Entries) > 1:
-		return nil, auth.Refusal(auth.BadCredentials, "several entries below %q match %s; narrow ldap.base or ldap.user-filter", d.cfg.Base, filter)
+		return nil, auth.Refuse(auth.BadCredentials, "several entries below %q match %s; narrow ldap.base or ldap.user-filter", d.cfg.Base, filter)
 	case err != nil:
 		return nil, fmt.Errorf("search for users below %q: %w", d.cfg.Base, err)
 	case len(found.Entries) == 0:
-		return nil, auth.Refusal(auth.BadCredentials, "no entry below %q matches %s", d.cfg.Base, filter)
+		return nil, auth.Refuse(auth.BadCredentials, "no entry below %q matches %s", d.cfg.Base, filter)
 	}
 	return found.Entries[0], nil
 }

@@ -19,7 +19,7 @@ import (
 func (s *session) person(ctx context.Context, token *oauth2.Token, nonce string) (auth.Person, error) {
 	id, all, err := s.verify(ctx, token, nonce)
 	if err != nil {
-		return auth.Person{}, auth.Refusal(auth.BadToken, "the ID token of the provider is not valid: %v", err)
+		return auth.Person{}, auth.Refuse(auth.BadToken, "the ID token of the provider is not valid: %v", err)
 	}
 	// Providers may leave these claims to the UserInfo endpoint.
 	if (all.get(s.cfg.UserClaim) == nil || all.get(s.cfg.GroupsClaim) == nil) && s.UserInfoEndpoint() != "" {
@@ -32,7 +32,7 @@ func (s *session) person(ctx context.Context, token *oauth2.Token, nonce string)
 			return auth.Person{}, unavailable(err)
 		}
 		if info.Subject != id.Subject {
-			return auth.Person{}, auth.Refusal(auth.BadToken, "the provider's UserInfo and ID token have different subjects")
+			return auth.Person{}, auth.Refuse(auth.BadToken, "the provider's UserInfo and ID token have different subjects")
 		}
 		maps.Copy(more, all)
 		all = more
@@ -40,16 +40,17 @@ func (s *session) person(ctx context.Context, token *oauth2.Token, nonce string)
 	name, _ := all.get(s.cfg.UserClaim).(string)
 	switch verified := all["email_verified"]; {
 	case name == "":
-		return auth.Person{}, auth.Refusal(auth.Forbidden, "the provider sent no claim %q with a user name. It sent only %s. Check oidc.user-claim and oidc.scopes",
+		return auth.Person{}, auth.Refuse(auth.Forbidden, "the provider sent no claim %q with a user name. It sent only %s. Check oidc.user-claim and oidc.scopes",
 			s.cfg.UserClaim, slices.Sorted(maps.Keys(all)))
 	case s.cfg.UserClaim == "email" && (verified == false || verified == "false"):
-		return auth.Person{}, auth.Refusal(auth.Forbidden, "the provider has not verified the email address %q", name)
+		return auth.Person{}, auth.Refuse(auth.Forbidden, "the provider has not verified the email address %q", name)
 	}
 	var noGroups string
 	if all.get(s.cfg.GroupsClaim) == nil {
 		// The groups are unknown, not empty, so the person's sessions must not end.
 		if all.get("_claim_names."+s.cfg.GroupsClaim) != nil {
-			return auth.Person{}, auth.Refusal(auth.Forbidden, "the provider sent a link in place of the claim %q. Entra ID does this for users in more than 200 groups. "+
+			return auth.Person{}, auth.Refuse(auth.Forbidden, "the provider sent a link in place of the claim %q. "+
+				"Entra ID does this for users in more than 200 groups. "+
 				"Configure the provider to send only the groups assigned to the application, or use app roles with oidc.groups-claim: roles", s.cfg.GroupsClaim)
 		}
 		noGroups = fmt.Sprintf("the claim %q is missing from the ID token and the UserInfo; check oidc.groups-claim, oidc.scopes and the provider's mappers. "+

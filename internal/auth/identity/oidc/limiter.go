@@ -30,7 +30,7 @@ func (l *limiter) enter(from netip.Addr) error {
 	defer l.mu.Unlock()
 	switch {
 	case l.byHost[host] == maxLoginsPerHost:
-		refusal := auth.Refusal(auth.Throttled, "too many logins from this address are waiting for the OpenID provider: try again")
+		refusal := auth.Refuse(auth.Throttled, "too many logins from this address are waiting for the OpenID provider: try again")
 		refusal.RetryAfter = time.Second
 		return refusal
 	case l.total == maxLogins:

@@ -115,7 +115,7 @@ func (p *Provider) discover(ctx context.Context) (*discovery, error) {
 }
 
 func unavailable(err error) error {
-	return auth.Refusal(auth.Unavailable, "the OpenID provider cannot be used now: %v", err)
+	return auth.Refuse(auth.Unavailable, "the OpenID provider cannot be used now: %v", err)
 }
 
 // session has what one step of a login needs.
@@ -237,7 +237,7 @@ func (p *Provider) StartDevice(ctx context.Context, from netip.Addr, verifier st
 		return nil, err
 	}
 	if s.oauth.Endpoint.DeviceAuthURL == "" {
-		return nil, auth.Refusal(auth.Invalid, "the OpenID provider does not offer the device flow: log in with a browser on this machine")
+		return nil, auth.Refuse(auth.Invalid, "the OpenID provider does not offer the device flow: log in with a browser on this machine")
 	}
 	options := []oauth2.AuthCodeOption{oauth2.S256ChallengeOption(verifier)}
 	if s.oauth.ClientSecret != "" {
@@ -306,5 +306,5 @@ func Refused(code, description string) error {
 	if code == invalidScope {
 		advice = "; remove the scope from oidc.scopes, or allow it for this client in the provider's settings"
 	}
-	return auth.Refusal(auth.BadCredentials, "the OpenID provider refused the login: %s (%s)%s", cmp.Or(description, "no details"), code, advice)
+	return auth.Refuse(auth.BadCredentials, "the OpenID provider refused the login: %s (%s)%s", cmp.Or(description, "no details"), code, advice)
 }

@@ -79,7 +79,7 @@ func (a *API) logout(x *httpd.Exchange) (any, error) {
 // restarted without a quorum. It only deletes the cookie, which the console's scripts cannot do.
 func LogoutWhileStarting(log *slog.Logger) httpd.Route {
 	// The console recognizes the code, because such a server cannot show the login page.
-	starting := auth.Refuse(auth.Unavailable,
+	starting := auth.Refusal(auth.Unavailable,
 		phrase.New("server-starting", "the server is loading its data or waiting for its cluster", "服务端正在加载数据或等待集群。"))
 	return httpd.Change("POST", operatorAPI+"logout", httpd.Open, opswire.Serve(log, func(x *httpd.Exchange) (any, error) {
 		setCookie(x, "", -time.Second)

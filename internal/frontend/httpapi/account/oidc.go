@@ -54,7 +54,7 @@ type ticket struct {
 type deviceLogin struct{ Code, Verifier string }
 
 func errNoOIDC() error {
-	return auth.Refusal(auth.NotFound, "this server has no OpenID provider: the setting oidc.issuer is missing")
+	return auth.Refuse(auth.NotFound, "this server has no OpenID provider: the setting oidc.issuer is missing")
 }
 
 // publicURL returns the address at which browsers reach the server, without a slash at its end.
@@ -105,7 +105,7 @@ func newBrowserLogin(x *httpd.Exchange) (login browserLogin, err error) {
 	login = browserLogin{State: auth.NewSecret(), Nonce: auth.NewSecret(), Verifier: oauth2.GenerateVerifier(), Challenge: param(x, "challenge")}
 	page := param(x, "return")
 	if page != "" && page[0] != '#' {
-		return login, auth.Refusal(auth.Invalid, "return: %q is not a page of the console, such as #/services", clip(page))
+		return login, auth.Refuse(auth.Invalid, "return: %q is not a page of the console, such as #/services", clip(page))
 	}
 	page = url.QueryEscape(page)
 	if len(page) <= maxReturn { // otherwise the login ends at the first page
@@ -114,7 +114,7 @@ func newBrowserLogin(x *httpd.Exchange) (login browserLogin, err error) {
 	if port := param(x, "port"); port != "" {
 		const challengeLength = 43 // SHA-256 in Base64
 		if login.Port, err = strconv.ParseUint(port, 10, 16); err != nil || login.Port == 0 || len(login.Challenge) != challengeLength {
-			return login, auth.Refusal(auth.Invalid, "the login URL has an invalid port or challenge parameter; start the login with `rollcall login`")
+			return login, auth.Refuse(auth.Invalid, "the login URL has an invalid port or challenge parameter; start the login with `rollcall login`")
 		}
 	} else {
 		login.Challenge = ""
@@ -147,7 +147,7 @@ func (a *API) resumeBrowserLogin(x *httpd.Exchange) (login browserLogin, err err
 		}
 	}
 	if state == "" || login.State != state {
-		return browserLogin{}, auth.Refusal(auth.BadToken,
+		return browserLogin{}, auth.Refuse(auth.BadToken,
 			"this login was started in another browser or has expired; start it again at %s/", a.publicURL())
 	}
 	a.setOIDCCookie(x, stateCookie(state), "", -time.Second, http.SameSiteLaxMode)
@@ -194,7 +194,7 @@ func (a *API) failBrowserLogin(x *httpd.Exchange, login browserLogin, err error)
 	refusal, ok := errors.AsType[*auth.Error](err)
 	if !ok {
 		a.log.Error("login failed", "err", err)
-		refusal = auth.Refusal(auth.Unavailable, httpd.InternalErrorText)
+		refusal = auth.Refuse(auth.Unavailable, httpd.InternalErrorText)
 	}
 	if login.Port != 0 {
 		login.tellCommand(x, "error", refusal.Text)
@@ -255,7 +255,7 @@ func (a *API) redeem(x *httpd.Exchange) (auth.Admission, error) {
 		var t ticket
 		err := a.guard.Unseal(forTicket, sealed, &t)
 		if err == nil && oauth2.S256ChallengeFromVerifier(param(x, "verifier")) != t.Challenge {
-			err = auth.Refusal(auth.BadToken, "the login ticket was issued for a different login attempt")
+			err = auth.Refuse(auth.BadToken, "the login ticket was issued for a different login attempt")
 		}
 		return t.Admission, err
 	}

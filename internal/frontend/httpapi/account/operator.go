@@ -388,7 +388,7 @@ func (a *API) newToken(x *httpd.Exchange) (any, error) {
 	if text := param(x, "ttl"); text != "" {
 		parsed, err := textvalue.ParseDuration(text)
 		if err != nil || parsed <= 0 {
-			return nil, auth.RefuseField(auth.Invalid, "ttl", phrase.New("ttl-invalid", "ttl: write a duration such as 12h or 90d",
+			return nil, auth.FieldRefusal(auth.Invalid, "ttl", phrase.New("ttl-invalid", "ttl: write a duration such as 12h or 90d",
 				"有效时长应写成 12h 或 90d 的形式。"))
 		}
 		ttl = parsed

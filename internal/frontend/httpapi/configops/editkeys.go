@@ -199,7 +199,7 @@ func (e *keyEditing) attempt() (none opsv1.ConfigOutcome, err error) {
 	audited.Disclose(e.x, e.target, v)
 	audited.Disclose(e.x, e.from, e.fromVersion)
 	result, err := e.batch.Compute(e.x.Context(), content)
-	if refusal, ok := errors.AsType[*keyedit.Refusal](err); ok {
+	if refusal, ok := errors.AsType[*keyedit.Error](err); ok {
 		return none, e.refused(refusal)
 	}
 	if err != nil {
@@ -219,7 +219,7 @@ func (e *keyEditing) attempt() (none opsv1.ConfigOutcome, err error) {
 }
 
 // publish stores the edited content, unless it has open objections. belowList has the reasons for some of them.
-func (e *keyEditing) publish(options *opsv1.ConfigApply, change catalog.Change, belowList []*keyedit.Refusal) (none opsv1.ConfigOutcome, _ error) {
+func (e *keyEditing) publish(options *opsv1.ConfigApply, change catalog.Change, belowList []*keyedit.Error) (none opsv1.ConfigOutcome, _ error) {
 	var found []confirm.Objection
 	for _, edit := range belowList {
 		found = append(found, edit.Objection(configs.Subject(e.target, e.target.Namespace)))
@@ -262,7 +262,7 @@ func (e *keyEditing) provenance() *catalog.Provenance {
 func publishMemory(size int64) int64 { return size + configs.WriteMemory(1, size) }
 
 // refused returns the answer for an edit that is not possible, with what the caller can do instead.
-func (e *keyEditing) refused(refusal *keyedit.Refusal) *opswire.Refusal {
+func (e *keyEditing) refused(refusal *keyedit.Error) *opswire.Refusal {
 	advice := "To make this change, edit the whole content"
 	switch isAbsent := errors.Is(refusal, syntax.ErrAbsent) && !syntax.InList(refusal.Edit.Key); {
 	case errors.Is(refusal, syntax.ErrBelowList) && refusal.Edit.Op != keyedit.Set:

@@ -107,7 +107,7 @@ func (a *API) health(x *httpd.Exchange) (any, error) {
 	for _, key := range a.store.Unencrypted(defaultPage) {
 		answer.Unencrypted = append(answer.Unencrypted, opsv1.ConfigKey(key))
 	}
-	slices.SortFunc(r.Refusals, func(a, b configs.Refusal) int { return cmp.Compare(b.At, a.At) })
+	slices.SortFunc(r.Refusals, func(a, b configs.RefusedRead) int { return cmp.Compare(b.At, a.At) })
 	for _, refusal := range r.Refusals {
 		answer.Refused = append(answer.Refused, opsv1.RefusedRead{
 			ConfigKey: opsv1.ConfigKey(refusal.Key), User: refusal.User, Address: refusal.Address, Time: refusal.At, Count: refusal.Count,

@@ -30,7 +30,7 @@ func TestRefusalOf(t *testing.T) {
 	}{
 		{"refusal", Refusef(418, "no %s", "coffee"), 418, "no coffee"},
 		{"invalid", refused(command.InvalidWeight), 400, "the reason"},
-		{"expired", auth.Refusal(auth.TokenExpired, "the reason"), 401, "the reason"},
+		{"expired", auth.Refuse(auth.TokenExpired, "the reason"), 401, "the reason"},
 		{"forbidden key", &configs.ForbiddenError{}, 403, new(configs.ForbiddenError).Error()},
 		{"forbidden mark", &traffic.MarkForbiddenError{}, 403, new(traffic.MarkForbiddenError).Error()},
 		{"prune", configs.ErrPruneForbidden, 403, configs.ErrPruneForbidden.Error()},
@@ -81,7 +81,7 @@ func TestStatusOfReason(t *testing.T) {
 		auth.NoCredentials: 401, auth.BadCredentials: 401, auth.BadToken: 401, auth.TokenExpired: 401, auth.Forbidden: 403,
 		auth.NotFound: 404, auth.Exists: 409, auth.Throttled: 429, auth.Unavailable: 503, auth.Invalid: 400,
 	} {
-		if got := RefusalOf(auth.Refusal(reason, "the reason")).Status; got != want {
+		if got := RefusalOf(auth.Refuse(reason, "the reason")).Status; got != want {
 			t.Errorf("reason %v has the status %d, want %d", reason, got, want)
 		}
 	}
@@ -98,8 +98,8 @@ func TestEveryRefusalHasACode(t *testing.T) {
 		{command.Refuse(command.ServiceNotFound, "", "", "the reason"), "general-not-found"},
 		{command.Refuse(command.ServiceExists, "", "", "the reason"), "general-conflict"},
 		{command.Refuse(command.ContentTooLarge, "", "", "the reason"), "general-too-large"},
-		{auth.Refusal(auth.NoCredentials, "the reason"), "general-unauthenticated"},
-		{auth.Refusal(auth.Forbidden, "the reason"), "general-forbidden"},
+		{auth.Refuse(auth.NoCredentials, "the reason"), "general-unauthenticated"},
+		{auth.Refuse(auth.Forbidden, "the reason"), "general-forbidden"},
 		{Refusef(500, "the reason"), "general-failure"},
 	} {
 		if got := RefusalOf(tt.err).Body.ErrorCode; got == nil || got.Code != tt.want {
