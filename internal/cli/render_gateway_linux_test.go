@@ -212,7 +212,7 @@ func TestVanishedRenderIsNamed(t *testing.T) {
 		t.Errorf("got\n%swant the file once", got.stderr)
 	}
 	id := w.awaitFileProblems(1)[0].ID
-	w.run("problems", exitOK, "is no longer kept current")
+	w.await("history --kind problem --json", "is no longer kept current")
 	w.run("problems resolve orders", exitFailed, "has no open problem")
 	w.run("problems resolve "+id, exitOK)
 	w.awaitFileProblems(0)
@@ -241,6 +241,7 @@ func TestEachStaleFileHasItsOwnProblem(t *testing.T) {
 		t.Errorf("with a kind: got %d %s", status, body)
 	}
 
+	w.await("history --kind problem --json", "inner/upstream.conf")
 	commands[0].interrupt()
 	w.awaitFileProblems(1)
 	if got := w.await("history --kind problem --json", `"forgotten"`); strings.Contains(got, `"recovered"`) {
