@@ -167,11 +167,11 @@ func TestSealAll(t *testing.T) {
 	t.Parallel()
 	w := newWorkplace(t)
 	w.run("config seal --all", exitOK, "nothing in namespace prod")
-	contents := map[string]string{"a.json": `{"token": "hunter2"}`, "b.yaml": "url: redis://me:hunter3@host\n", "c.yaml": "pool: hunter2\n"}
+	contents := map[string]string{"a.json": `{"token": "hunter2", "secret": 123456}`, "b.yaml": "url: redis://me:hunter3@host\n", "c.yaml": "pool: hunter2\n"}
 	for name, content := range contents {
 		w.pipe(content, "config publish "+name, exitOK)
 	}
-	w.run("config seal --all", exitFailed, "a.json would get sealed values", "--accept 'seals b.yaml@1'")
+	w.run("config seal --all", exitFailed, "a.json would get sealed values", "line 1 of a.json stays in clear text", "--accept 'seals b.yaml@1'")
 	w.run("config seal --all --accept seals", exitOK, "a.json: sealed line 1", "b.yaml: sealed url", "c.yaml 1 (being served)")
 	w.run("config get b.yaml", exitOK, "redis://me:SEALED(v1.", ")@host")
 	for name, content := range contents {

@@ -28,7 +28,7 @@ stored versions and files in git need them.`,
 		Example: `  rollcall keys rotate`,
 		Args:    program.Args(0, 0),
 	}, func(ctx context.Context, c *remote.Client, _ []string) error {
-		return submitChange(ctx, c, http.MethodPost, "/signing-keys", nil, "renewed the signing key")
+		return submitChange(ctx, c, http.MethodPost, "/signing-keys", nil, "renewed the signing key, and the sealing key if there is one")
 	})
 	remote.Guard(rotate)
 	return listing(p, &cobra.Command{

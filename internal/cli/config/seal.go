@@ -21,6 +21,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/configs/sealed"
+	"github.com/rollcall-registry/rollcall/internal/configs/syntax"
 	"github.com/rollcall-registry/rollcall/internal/confirm"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
@@ -136,8 +137,12 @@ func (c *sealer) secretsOf(ctx context.Context, masks *secretmask.Rule, config *
 	}
 	for i := range versions {
 		v := &versions[i]
+		var found []sealed.Span
 		for _, r := range masks.Find(config.DataID, v.Content) {
-			target.Ranges = append(target.Ranges, opsv1.ContentRange{Version: v.Version, MD5: v.MD5, Start: r.From, End: r.To})
+			found = append(found, sealed.Span{Start: r.From, End: r.To})
+		}
+		for _, span := range c.onlyStrings(config.ConfigKey, v, found) {
+			target.Ranges = append(target.Ranges, opsv1.ContentRange{Version: v.Version, MD5: v.MD5, Start: span.Start, End: span.End})
 		}
 		for value := range sealed.Values(v.Content) {
 			if opsv1.ConfigKey(value.For) == config.ConfigKey {
@@ -146,6 +151,24 @@ func (c *sealer) secretsOf(ctx context.Context, masks *secretmask.Rule, config *
 		}
 	}
 	return target, nil
+}
+
+// onlyStrings leaves out, with a note, the places where a sealed value would break the syntax, such as a number in JSON.
+// The server would refuse the whole sealing for one of them.
+func (c *sealer) onlyStrings(key opsv1.ConfigKey, v *opsv1.ConfigVersion, spans []sealed.Span) []sealed.Span {
+	isValid := func(spans ...sealed.Span) bool {
+		return syntax.Check(v.Type, key.DataID, sealed.Replace(v.Content, spans, func(int) string { return sealed.Prefix + "x)" })) == nil
+	}
+	if len(spans) == 0 || isValid(spans...) || !isValid() {
+		return spans
+	}
+	return slices.DeleteFunc(spans, func(span sealed.Span) bool {
+		if isValid(span) {
+			return false
+		}
+		c.note("note: line %d of %s stays in clear text, because only a string can be sealed", sealed.Line(v.Content, span.Start), c.name(key))
+		return true
+	})
 }
 
 // sealAll seals what the masks find in the namespace. They only guess, so each configuration is an objection.

@@ -21,14 +21,20 @@ func TestApply(t *testing.T) {
 		want, message, refusal string
 	}{
 		{
-			edits: []Edit{{Set, "a", "1"}, {Copy, "c.d", ""}, {Add, "e", "2"}, {Delete, "b", ""}, {Set, "l[0]", "z"}},
-			want:  "a: 1\nl: [z]\nc:\n  d: 3\ne: 2\n", message: "set e, l[0]; deleted b; copied c.d from test",
+			edits: []Edit{
+				{Op: Set, Key: "a", Value: "1"},
+				{Op: Copy, Key: "c.d"},
+				{Op: Add, Key: "e", Value: "2"},
+				{Op: Delete, Key: "b"},
+				{Op: Set, Key: "l[0]", Value: "z"},
+			},
+			want: "a: 1\nl: [z]\nc:\n  d: 3\ne: 2\n", message: "set e, l[0]; deleted b; copied c.d from test",
 		},
-		{edits: []Edit{{Delete, "a", ""}, {Delete, "b", ""}}, want: "l: [x]\n", message: "deleted a, b"},
-		{edits: []Edit{{Delete, "a", ""}, {Set, "b", "2"}}, want: "b: 2\nl: [x]\n", message: "set b; deleted a"},
-		{edits: []Edit{{Delete, "a", ""}}, refusal: `used by the key "b"`},
-		{edits: []Edit{{Delete, "l", ""}, {Add, "m", "${l[0]}"}}, refusal: `used by the key "m"`},
-		{edits: []Edit{{Delete, "b", ""}, {Set, "l", "1"}}, refusal: `"l" in line 3 is a list`}, // the line of the stored content
+		{edits: []Edit{{Op: Delete, Key: "a"}, {Op: Delete, Key: "b"}}, want: "l: [x]\n", message: "deleted a, b"},
+		{edits: []Edit{{Op: Delete, Key: "a"}, {Op: Set, Key: "b", Value: "2"}}, want: "b: 2\nl: [x]\n", message: "set b; deleted a"},
+		{edits: []Edit{{Op: Delete, Key: "a"}}, refusal: `used by the key "b"`},
+		{edits: []Edit{{Op: Delete, Key: "l"}, {Op: Add, Key: "m", Value: "${l[0]}"}}, refusal: `used by the key "m"`},
+		{edits: []Edit{{Op: Delete, Key: "b"}, {Op: Set, Key: "l", Value: "1"}}, refusal: `"l" in line 3 is a list`}, // the line of the stored content
 	} {
 		b := &Batch{Edits: c.edits, Source: yaml("c: {d: 3}")}
 		got, err := b.Compute(t.Context(), yaml(target))
@@ -51,16 +57,16 @@ func TestKeysBelowLists(t *testing.T) {
 		objects bool // instead of a refusal
 		refusal string
 	}{
-		{properties(routes), Edit{Set, "routes.1.uri", "z"}, false, example},
-		{properties(routes), Edit{Add, "routes.1.uri", "z"}, true, example},
-		{properties(routes), Edit{Add, "Routes[-1].uri", "z"}, true, example},
-		{properties(routes), Edit{Copy, "routes.b.uri", ""}, true, example},
-		{properties("routes[]=x,y"), Edit{Add, "routes.1", "z"}, true, "is a list"},
-		{yaml("routes:\n- uri: x"), Edit{Set, "routes[b].uri", "z"}, false, example},
-		{yaml("routes: []"), Edit{Set, "routes.0", "z"}, false, "is a list"},
-		{properties(routes), Edit{Add, "routes2.uri", "z"}, false, ""},
-		{properties(routes + "routes.limit=1"), Edit{Set, "routes.limit", "2"}, false, ""},
-		{properties("pages[404]=x"), Edit{Add, "pages.other", "y"}, false, ""},
+		{properties(routes), Edit{Op: Set, Key: "routes.1.uri", Value: "z"}, false, example},
+		{properties(routes), Edit{Op: Add, Key: "routes.1.uri", Value: "z"}, true, example},
+		{properties(routes), Edit{Op: Add, Key: "Routes[-1].uri", Value: "z"}, true, example},
+		{properties(routes), Edit{Op: Copy, Key: "routes.b.uri"}, true, example},
+		{properties("routes[]=x,y"), Edit{Op: Add, Key: "routes.1", Value: "z"}, true, "is a list"},
+		{yaml("routes:\n- uri: x"), Edit{Op: Set, Key: "routes[b].uri", Value: "z"}, false, example},
+		{yaml("routes: []"), Edit{Op: Set, Key: "routes.0", Value: "z"}, false, "is a list"},
+		{properties(routes), Edit{Op: Add, Key: "routes2.uri", Value: "z"}, false, ""},
+		{properties(routes + "routes.limit=1"), Edit{Op: Set, Key: "routes.limit", Value: "2"}, false, ""},
+		{properties("pages[404]=x"), Edit{Op: Add, Key: "pages.other", Value: "y"}, false, ""},
 	} {
 		b := &Batch{Edits: []Edit{c.edit}, Source: properties("routes.b.uri=z")}
 		result, err := b.Apply(t.Context(), c.target)
@@ -95,13 +101,13 @@ func TestPropertiesKeepTheirWayOfWritingUnicode(t *testing.T) {
 		edit   Edit
 		want   string
 	}{
-		{"a=店\n", Edit{Set, "a", "中\u3000😀"}, "a=中\u3000😀\n"},
-		{"a=店\n", Edit{Add, "中", "\u0085\u2028"}, "a=店\n中=\\u0085\\u2028\n"},
-		{"a=店\n", Edit{Copy, "escaped", ""}, "a=店\nescaped=中\n"},
-		{"a=\\u5E97\n", Edit{Set, "a", "中"}, "a=\\u4E2D\n"},
-		{"a=\\u5E97\n", Edit{Copy, "plain", ""}, "a=\\u5E97\nplain=\\u4E2D\n"},
-		{"# 店\na=1\n", Edit{Set, "a", "中"}, "# 店\na=\\u4E2D\n"},
-		{"a=1\n", Edit{Copy, "plain", ""}, "a=1\nplain: 中\n"},
+		{"a=店\n", Edit{Op: Set, Key: "a", Value: "中\u3000😀"}, "a=中\u3000😀\n"},
+		{"a=店\n", Edit{Op: Add, Key: "中", Value: "\u0085\u2028"}, "a=店\n中=\\u0085\\u2028\n"},
+		{"a=店\n", Edit{Op: Copy, Key: "escaped"}, "a=店\nescaped=中\n"},
+		{"a=\\u5E97\n", Edit{Op: Set, Key: "a", Value: "中"}, "a=\\u4E2D\n"},
+		{"a=\\u5E97\n", Edit{Op: Copy, Key: "plain"}, "a=\\u5E97\nplain=\\u4E2D\n"},
+		{"# 店\na=1\n", Edit{Op: Set, Key: "a", Value: "中"}, "# 店\na=\\u4E2D\n"},
+		{"a=1\n", Edit{Op: Copy, Key: "plain"}, "a=1\nplain: 中\n"},
 	} {
 		b := &Batch{Edits: []Edit{c.edit}, Source: properties("plain: 中\nescaped: \\u4e2d")}
 		if got, err := b.Compute(t.Context(), properties(c.target)); err != nil || got.Text != c.want {
@@ -119,7 +125,9 @@ func (sender) Client() budget.Client    { return budget.Client{} }
 func TestComputeTakesTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		limited := budget.New(budget.Limits{Work: 1 << 20})
-		b := &Batch{Source: yaml("c: ${d}\nd: 1"), Edits: []Edit{{Set, "a", "2"}, {Delete, "b", ""}, {Copy, "c", ""}, {Add, "e", "3"}}}
+		b := &Batch{Source: yaml("c: ${d}\nd: 1"), Edits: []Edit{
+			{Op: Set, Key: "a", Value: "2"}, {Op: Delete, Key: "b"}, {Op: Copy, Key: "c"}, {Op: Add, Key: "e", Value: "3"},
+		}}
 		served := make(chan error, len(b.Edits))
 		b.Progress = func(int) {
 			go func() {
@@ -143,7 +151,7 @@ func TestApplyEndsWithItsContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	done := 0
-	b := &Batch{Edits: []Edit{{Set, "a", "2"}, {Set, "b", "2"}}, Progress: func(n int) {
+	b := &Batch{Edits: []Edit{{Op: Set, Key: "a", Value: "2"}, {Op: Set, Key: "b", Value: "2"}}, Progress: func(n int) {
 		done = n
 		cancel()
 	}}
@@ -157,8 +165,8 @@ func TestComputeLimitsGrowth(t *testing.T) {
 	copies, values := new(Batch), new(Batch)
 	for i := range 20 {
 		source += fmt.Sprintf("k%d: *v\n", i)
-		copies.Edits = append(copies.Edits, Edit{Copy, fmt.Sprint("k", i), ""})
-		values.Edits = append(values.Edits, Edit{Add, fmt.Sprint(i, strings.Repeat("k.", 40), "k"), strings.Repeat("é,", 100)})
+		copies.Edits = append(copies.Edits, Edit{Op: Copy, Key: fmt.Sprint("k", i)})
+		values.Edits = append(values.Edits, Edit{Op: Add, Key: fmt.Sprint(i, strings.Repeat("k.", 40), "k"), Value: strings.Repeat("é,", 100)})
 	}
 	copies.Source = yaml(source)
 	if _, err := copies.Compute(t.Context(), yaml("a: 1")); !strings.Contains(fmt.Sprint(err), "grow too much") {
@@ -183,15 +191,15 @@ func TestRepeatKeepsConcurrentEdits(t *testing.T) {
 		from, to  string // what somebody else replaces
 		isRefused bool
 	}{
-		{"another key", Edit{Set, "a", "2"}, "b: 1", "b: 2", false},
-		{"moved lines", Edit{Delete, "b", ""}, "a: 1", "# note\nz: 1\na: 1", false},
-		{"another item", Edit{Set, "r[1].uri", "v"}, "x, uri: u", "x, uri: w", false},
-		{"the key", Edit{Set, "a", "2"}, "a: 1", "a: 3", true},
-		{"the key, to the same value", Edit{Set, "a", "2"}, "a: 1", "a: 2", true},
-		{"a key that is to go", Edit{Delete, "a", ""}, "a: 1", "a: 3", true},
-		{"a deletion", Edit{Add, "a", "2"}, "a: 1\n", "", true},
-		{"an addition", Edit{Add, "max-size", "2"}, "a: 1", "a: 1\nmaxSize: 3", true},
-		{"an item that moves", Edit{Set, "r[1].uri", "v"}, "r:\n", "r:\n- {id: w, uri: u}\n", true},
+		{"another key", Edit{Op: Set, Key: "a", Value: "2"}, "b: 1", "b: 2", false},
+		{"moved lines", Edit{Op: Delete, Key: "b"}, "a: 1", "# note\nz: 1\na: 1", false},
+		{"another item", Edit{Op: Set, Key: "r[1].uri", Value: "v"}, "x, uri: u", "x, uri: w", false},
+		{"the key", Edit{Op: Set, Key: "a", Value: "2"}, "a: 1", "a: 3", true},
+		{"the key, to the same value", Edit{Op: Set, Key: "a", Value: "2"}, "a: 1", "a: 2", true},
+		{"a key that is to go", Edit{Op: Delete, Key: "a"}, "a: 1", "a: 3", true},
+		{"a deletion", Edit{Op: Add, Key: "a", Value: "2"}, "a: 1\n", "", true},
+		{"an addition", Edit{Op: Add, Key: "max-size", Value: "2"}, "a: 1", "a: 1\nmaxSize: 3", true},
+		{"an item that moves", Edit{Op: Set, Key: "r[1].uri", Value: "v"}, "r:\n", "r:\n- {id: w, uri: u}\n", true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			b := &Batch{Edits: []Edit{c.edit}}
