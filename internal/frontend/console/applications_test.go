@@ -213,7 +213,7 @@ func drainNetwork(p *tab) {
 	p.see("dialog .plan", "write 10.40.9.10/31")
 	p.fill("dialog input[name=address]", "10.40.0.0/16")
 	p.see("dialog .preview li", "traffic, 0 will stay")
-	p.until(`document.querySelector('dialog footer .primary').disabled`)
+	p.until(`document.querySelector('dialog .objections') && !document.querySelector('dialog form').checkValidity()`)
 	p.fill("dialog input[name=address]", "10.8.0.0/24")
 	p.fill("dialog input[name=reason]", "VPN")
 	p.see("dialog .plan", "No process would leave")
