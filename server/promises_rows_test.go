@@ -87,7 +87,7 @@ func deploymentKeepsLastProcess(c *cell) {
 	if c.column.followsRestart && c.row.restartAfter > 0 { // the member's restart excuses each wait
 		patience = drainPatience
 	}
-	c.deploy(providers[1], brokenLifetime).wantFailure(c.kind.sdk.drainWait+patience, "your command was not run")
+	c.deploy(providers[1], brokenLifetime).wantFailure(c.kind.sdk.drainWait+patience, "command was not run")
 	c.wantUnharmed(providers, 1)
 	c.within(0, "callers get the last good process", func() bool { return c.lookUp(ordersService)[providers[1].addresses.registered] })
 }
