@@ -49,6 +49,8 @@ var dialogs = map[string][]string{
 	"configs/export.js exportNamespace":           {readsOnly},
 	"configs/publish.js publish":                  {sendsPlan},
 	"configs/rollback.js askToRollBack":           {sendsPlan},
+	"configs/seal.js askToSeal":                   {namesFixed},
+	"configs/sealedvalue.js askForValue":          {setsValue},
 	"configs/steps.js goOn":                       {namesStep},
 	"configs/transfer.js askWithPreview":          {opensOther},
 	"configs/transfer.js copy":                    {sendsPlan},

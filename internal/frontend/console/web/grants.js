@@ -12,16 +12,18 @@ import { mark, name, plain } from './ui.js'
 import { namespaceOptions, textOf } from './widgets.js'
 
 /** @type {Record<string, string>} */
-const kindNames = { naming: 'services.noun', config: 'configs.noun', drain: 'grant.drain' }
+const kindNames = { naming: 'services.noun', config: 'configs.noun', drain: 'grant.drain', secret: 'grant.secret' }
 
 /** Draws the fields for a permission. */
 export function grantFields() {
   return html`<div class="fields">
     <label>${t('right')}<select name="action">${['r', 'rw', 'w'].map((r) => html`<option value=${r}>${t(`right.${r}`)}</option>`)}</select></label>
     <label>${t('namespace')}<select name="namespace">${namespaceOptions(namespace === '*' ? 'public' : namespace)}<option value="*">${t('namespace.all')}</option></select></label>
-    <label>${t('grant.kind')}<select name="kind"><option value="">${t('grant.both')}</option><option value="naming">${t('services.noun')}</option><option value="config">${t('configs.noun')}</option></select></label>
+    <label>${t('grant.kind')}<select name="kind"><option value="">${t('grant.both')}</option><option value="naming">${t('services.noun')}</option><option value="config">${t('configs.noun')}</option>
+      <option value="secret">${t('grant.secret')}</option></select></label>
     <label>${t('group')}<input name="group" value="*" spellcheck="false"></label></div>
-    <label>${t('grant.name')}<input name="pattern" value="*" spellcheck="false"></label><p class="muted">${t('resource.why')}</p>`
+    <label>${t('grant.name')}<input name="pattern" value="*" spellcheck="false"></label><p class="muted">${t('resource.why')}</p>
+    <p class="banner warn for-secret">${t('grant.secret.why')}</p>`
 }
 
 /**
@@ -36,8 +38,9 @@ export function grantsOf(form) {
     return items.size ? [...items] : [textOf(form, field).trim() || '*'] // a lone comma must not stand for everything
   }
   const kind = textOf(form, 'kind')
+  const action = kind === 'secret' ? 'r' : textOf(form, 'action') // sealed values can only be opened
   const endings = listOf('pattern').flatMap((pattern) => !kind && pattern === '*' ? ['*'] : (kind ? [kind] : ['naming', 'config']).map((k) => `${k}/${pattern}`))
-  return listOf('group').flatMap((group) => endings.map((ending) => ({ action: textOf(form, 'action'), resource: `${textOf(form, 'namespace')}:${group}:${ending}` })))
+  return listOf('group').flatMap((group) => endings.map((ending) => ({ action, resource: `${textOf(form, 'namespace')}:${group}:${ending}` })))
 }
 
 /**

@@ -1,9 +1,9 @@
 // What the user may do. The console uses it only to hide actions: the server decides.
 
-/** @import { Grant, Service } from './types.js' */
+/** @import { ConfigKey, Grant, Service } from './types.js' */
 import { self } from './session.js'
 
-/** @typedef {'naming' | 'config'} Kind */
+/** @typedef {'naming' | 'config' | 'secret'} Kind */
 
 /**
  * Splits the resource of a permission, by the rules of the Go package auth.
@@ -12,8 +12,8 @@ import { self } from './session.js'
  */
 export function parseResource(resource) {
   const [namespace, rest = '*'] = resource.split(/:(.*)/s)
-  const [, group = '*', kind, name = '*'] = /^(.+?):(naming)\/(.+)$/s.exec(rest) ?? /^(.+?):(config)\/(.+)$/s.exec(rest) ?? /^(.+):\*$/s.exec(rest) ??
-    /^(.+?):(drain)\/(.+)$/s.exec(rest) ?? []
+  const [, group = '*', kind, name = '*'] = /^(.+?):(naming)\/(.+)$/s.exec(rest) ?? /^(.+?):(config)\/(.+)$/s.exec(rest) ??
+    /^(.+?):(secret)\/(.+)$/s.exec(rest) ?? /^(.+):\*$/s.exec(rest) ?? /^(.+?):(drain)\/(.+)$/s.exec(rest) ?? []
   return { namespace: namespace || 'public', group, name, kind }
 }
 
@@ -49,7 +49,8 @@ export function matches(pattern, text) {
 export function may(action, kind, namespace = '*', group, name) {
   return self.admin || /** @type {Grant[]} */ (self.grants ?? []).some((grant) => {
     const p = parseResource(grant.resource)
-    return grant.action.includes(action) && (p.kind ?? kind) === kind && (namespace === '*' || matches(p.namespace, namespace)) &&
+    const hasKind = p.kind ? p.kind === kind : kind !== 'secret' // no wildcard includes secret/
+    return grant.action.includes(action) && hasKind && (namespace === '*' || matches(p.namespace, namespace)) &&
       (group === undefined || matches(p.group, group)) && (name === undefined || matches(p.name, name))
   })
 }
@@ -72,6 +73,14 @@ export function defaultGroup(namespace) {
   if (may('w', 'config', namespace, 'DEFAULT_GROUP')) return 'DEFAULT_GROUP'
   const groups = writableConfigs(namespace).map((p) => p.group)
   return groups.find((group) => !group.includes('*')) ?? groups[0]?.replaceAll('*', '') ?? 'DEFAULT_GROUP'
+}
+
+/**
+ * Reports whether the user may open the values that were sealed for a configuration.
+ * @param {ConfigKey} key
+ */
+export function mayOpen({ namespace, group, dataId }) {
+  return may('r', 'secret', namespace, group, dataId)
 }
 
 /** @param {Service} s */

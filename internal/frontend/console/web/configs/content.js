@@ -19,6 +19,8 @@ import { Edit } from './edit.js'
 import { noteOf } from './notes.js'
 import { publish } from './publish.js'
 import { isRevealed, revealButton } from './reveal.js'
+import { sealSelection } from './seal.js'
+import { askAboutSealed } from './sealedvalue.js'
 
 /**
  * @param {Shown} shown
@@ -43,7 +45,7 @@ export default function content(shown, query, update) {
     save()
   }
   addEventListener('keydown', saveShortcut)
-  edit.open(!shown.writable, save).catch((e) => { error = e }).then(() => update(() => {
+  edit.open(!shown.writable, save, (value) => askAboutSealed(edit, value, shown.writable)).catch((e) => { error = e }).then(() => update(() => {
     if (Number(query.get('line'))) edit.editor?.goTo(Number(query.get('line')))
   }))
   /** @param {FieldEvent} event */
@@ -80,6 +82,7 @@ export default function content(shown, query, update) {
             ${edit.dirty ? mark('warn', t('edit.dirty')) : html`<small>${edit.latest ? versionLabel(edit.latest) : nothing}</small>`}
             <span class="push"></span>
             ${revealButton()}
+            ${shown.writable ? html`<button ?disabled=${!edit.key.dataId} title=${t('seal.hint')} @click=${() => sealSelection(edit, shown).catch((e) => say(e.message))}>${t('seal.open')}</button>` : nothing}
             <button class="quiet" title=${t('editor.Find')} aria-label=${t('editor.Find')} @click=${() => edit.editor?.search()}>${icon('search')}</button>
             ${edit.dirty ? html`<button @click=${discard}>${t('edit.discard')}</button>` : nothing}
             ${shown.writable ? html`<button class="primary" ?disabled=${!ready()} @click=${save}>${t('publish.review')}</button>` : html`<span class="badge">${t('edit.readonly')}</span>`}

@@ -200,7 +200,7 @@ async function promote(shown, release) {
         ${version ? html`<p class="banner warn">${t('gray.older', { version })}</p>
         <label class="check"><input type="checkbox" name="overwrite" value=${version} required>${t('gray.overwrite', { version })}</label>` : nothing}${messageField(release.messageCode?.code === 'rollout-plan' ? '' : release.message)}`
     },
-    run: (/** @type {FormData} */ form) => ending.send('POST', 'config/promote', form).then(afterEnd(shown)),
+    run: (/** @type {FormData} */ form, /** @type {string[]} */ accept) => ending.send('POST', 'config/promote', form, accept).then(afterEnd(shown)),
   })
 }
 

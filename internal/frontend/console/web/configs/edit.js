@@ -51,11 +51,12 @@ export class Edit {
    * Loads the editor.
    * @param {boolean} readOnly
    * @param {() => void} onSave
+   * @param {(value: import('./secrets.js').Range) => void} onSealed is called when the user chooses a sealed value
    */
-  async open(readOnly, onSave) {
+  async open(readOnly, onSave, onSealed) {
     const { Editor } = await loadEditor(this.host)
     if (this.#stopped) return
-    this.editor = new Editor(this.host, { readOnly, dataId: () => this.key.dataId, onSave, onChange: () => { this.#typed = true; this.#changed() } })
+    this.editor = new Editor(this.host, { readOnly, dataId: () => this.key.dataId, onSave, onSealed, onChange: () => { this.#typed = true; this.#changed() } })
     this.editor.setType(this.attributes.type)
     this.editor.load(this.draft.text)
     if (!readOnly) this.#check()

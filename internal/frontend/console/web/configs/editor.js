@@ -3,10 +3,12 @@
 // Both live in a shadow root. There, CodeMirror adds its styles as a constructed style sheet, which
 // the content security policy allows; in the document it would need a style element.
 
+/** @import { Range } from './secrets.js' */
 import * as cm from '../codemirror/codemirror.js'
 import { t } from '../i18n.js'
 import { deselectSecrets, editorMasks } from './maskedits.js'
 import { differenceMasks, editorSecrets, scan } from './masks.js'
+import { editorLabels } from './sealedlabels.js'
 
 const bom = '\ufeff'
 const largestHighlighted = 2 << 20 // characters
@@ -44,6 +46,8 @@ const theme = cm.EditorView.theme({
   // The colours of the syntax have too little contrast on these backgrounds.
   '.cm-changedText, .cm-changedText *, .cm-deletedText, .cm-deletedText *': { color: 'var(--text)' },
   '.cm-mask': { padding: '0 3px', borderRadius: '4px', background: tint('muted', 16), color: 'var(--text)' },
+  '.cm-sealed': { padding: '0 4px', border: 'none', borderRadius: '4px', background: tint('accent', 16), color: 'var(--text)', font: 'inherit' },
+  'button.cm-sealed': { cursor: 'pointer', textDecoration: 'underline dotted' },
   '.cm-collapsedLines:before, .cm-collapsedLines:after': { content: 'none' },
   '.cm-collapsedLines': { background: 'var(--soft)', color: 'var(--muted)' },
 })
@@ -93,7 +97,7 @@ export class Editor {
 
   /**
    * @param {HTMLElement} host
-   * @param {{ readOnly: boolean, dataId: () => string, onChange: () => void, onSave: () => void }} options
+   * @param {{ readOnly: boolean, dataId: () => string, onChange: () => void, onSave: () => void, onSealed: (value: Range) => void }} options
    */
   constructor(host, options) {
     const root = host.attachShadow({ mode: 'open' })
@@ -110,14 +114,14 @@ export class Editor {
    * @param {string} text
    */
   load(text) {
-    const { readOnly, dataId, onChange, onSave } = this.#options
+    const { readOnly, dataId, onChange, onSave, onSealed } = this.#options
     const state = cm.EditorState.create({
       doc: withoutBOM(text),
       extensions: [
         basics(t('content')), this.#language.of(highlighting(this.#type, text.length)), cm.EditorState.readOnly.of(readOnly),
         cm.history(), cm.drawSelection(), cm.bracketMatching(), cm.highlightActiveLine(), cm.highlightActiveLineGutter(),
         cm.search({ top: true }), cm.highlightSelectionMatches(), cm.lintGutter(),
-        editorSecrets.init(({ doc }) => scan(doc, dataId)), this.#masks.of(this.#isRevealed ? [] : editorMasks),
+        editorSecrets.init(({ doc }) => scan(doc, dataId)), this.#masks.of(this.#isRevealed ? [] : editorMasks), editorLabels(onSealed),
         cm.keymap.of([
           { key: 'Mod-f', run: () => { this.search(); return true } },
           // These keys find the next or previous match, and open the search panel if there is no query yet.
@@ -158,6 +162,31 @@ export class Editor {
       copied = advance(to)
     })
     return result + original.slice(copied)
+  }
+
+  /** Returns the text as the editor has it: without a BOM, and with \n as its only line end. Positions refer to this text. */
+  document() {
+    return this.#view.state.doc.toString()
+  }
+
+  /**
+   * Changes the result of document as one edit, and leaves the line ends of the unchanged part alone.
+   * @param {string} text
+   */
+  setDocument(text) {
+    const old = this.document()
+    const shorter = Math.min(old.length, text.length)
+    let from = 0
+    let kept = 0 // characters at the end
+    while (from < shorter && old[from] === text[from]) from++
+    while (from + kept < shorter && old.at(-1 - kept) === text.at(-1 - kept)) kept++
+    this.#view.dispatch({ changes: { from, to: old.length - kept, insert: text.slice(from, text.length - kept) }, filter: false })
+  }
+
+  /** @returns {Range} */
+  selection() {
+    const { from, to } = this.#view.state.selection.main
+    return { from, to }
   }
 
   /** @param {string} type */
@@ -229,16 +258,15 @@ export function showDifference(host, before, after, { type, dataIds, isRevealed 
   const equal = a.eq(b)
   const extensions = [basics(t('difference')), highlighting(type, Math.max(a.length, b.length)), cm.EditorState.readOnly.of(true), cm.EditorView.lineWrapping]
   const options = { diffConfig, collapseUnchanged: equal ? undefined : { margin: 5, minSize: 6 } }
-  const masks = differenceMasks(a, b, dataIds, diffConfig)
-  const hidden = isRevealed ? undefined : masks
+  const masks = differenceMasks(a, b, { dataIds, isRevealed }, diffConfig)
   const isUnified = equal || matchMedia('(max-width: 800px)').matches
-  const maskedTexts = isUnified && !equal ? hidden?.texts() : undefined
+  const maskedTexts = isUnified && !equal ? masks?.texts() : undefined
   const [original, doc] = maskedTexts ?? [a, b]
-  const [masksA, masksB] = hidden && !maskedTexts ? hidden.decorations : [[], []]
+  const [masksA, masksB] = masks && !maskedTexts ? masks.decorations : [[], []]
   const view = isUnified
     ? new cm.EditorView({ parent: root, root, doc, extensions: [extensions, masksB, cm.unifiedMergeView({ ...options, original, mergeControls: false })] })
     : new cm.MergeView({ ...options, parent: root, root, a: { doc: a, extensions: [extensions, masksA] }, b: { doc: b, extensions: [extensions, masksB] } })
-  return { equal, hasSecrets: !!masks, destroy: () => view.destroy() }
+  return { equal, hasSecrets: !!masks?.hasSecrets, destroy: () => view.destroy() }
 }
 
 /**

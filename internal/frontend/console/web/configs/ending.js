@@ -58,10 +58,11 @@ export class Ending {
    * @param {string} method
    * @param {string} path
    * @param {FormData} form
+   * @param {string[]} [accept]
    */
-  send(method, path, form) {
+  send(method, path, form, accept) {
     const { gray, endPlan } = this.release
-    return send(method, path, { ...ofConfig(this.config), gray: gray?.name, ifPlan: endPlan, overwrite: textOf(form, 'overwrite'), message: textOf(form, 'message') })
+    return send(method, path, { ...ofConfig(this.config), gray: gray?.name, ifPlan: endPlan, accept, overwrite: textOf(form, 'overwrite'), message: textOf(form, 'message') })
   }
 }
 

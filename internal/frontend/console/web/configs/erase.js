@@ -12,14 +12,19 @@ import { configLink, messageField, versionLabel } from './common.js'
 
 /** @typedef {{ duplicates?: (ConfigKey & { version: number, live?: boolean })[], totalDuplicates?: number, sites?: string[] }} Erasure */
 
-/** @param {Erasure} preview */
-function duplicateList({ duplicates, totalDuplicates = 0 }) {
+/**
+ * Draws the versions that keep what an erasure or a sealing hides.
+ * @param {Erasure} preview
+ * @param {string} title
+ * @param {(n: number) => string} more counts those that the server has not listed
+ */
+export function duplicateList({ duplicates, totalDuplicates = 0 }, title, more) {
   if (!duplicates) return nothing
   const unlisted = totalDuplicates - duplicates.length
-  return html`<section class="preview"><p>${t('erase.duplicates')}</p><ul>${duplicates.map((d) => html`
+  return html`<section class="preview"><p>${title}</p><ul>${duplicates.map((d) => html`
     <li><a href=${configLink(d, { tab: 'versions', version: String(d.version) })} target="_blank">${name(d.dataId)} v${d.version}</a>
       <small>${placeOf(d)}</small> ${d.live ? html`<span class="badge warn">${t('versions.live')}</span>` : nothing}</li>`)}
-    ${unlisted ? html`<li>${t('and.more.erase', { n: unlisted })}</li>` : nothing}</ul></section>`
+    ${unlisted ? html`<li>${more(unlisted)}</li>` : nothing}</ul></section>`
 }
 
 /**
@@ -36,7 +41,7 @@ export async function erase(key, v, done) {
     body: () => html`<p><strong>${versionLabel(v)}</strong><br>${t('erase.why')}</p>
       <p class="banner warn">${t('erase.copies')}</p>
       ${preview.sites ? html`<p class="banner warn">${t('erase.sites', { sites: plain(preview.sites.join(', ')) })}</p>` : nothing}
-      ${duplicateList(preview)}
+      ${duplicateList(preview, t('erase.duplicates'), (n) => t('and.more.erase', { n }))}
       ${messageField()}
       <label class="check"><input type="checkbox" required>${t('erase.confirm')}</label>`,
     command: () => rollcall(['config', 'erase', `${key.group}/${key.dataId}`, String(v.version)], { namespace: key.namespace }),

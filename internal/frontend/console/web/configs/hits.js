@@ -7,7 +7,7 @@
 import { get } from '../api.js'
 import { idOf, ofConfig } from './common.js'
 import { isRevealed } from './reveal.js'
-import { maskedPart } from './secrets.js'
+import { findSealed, maskedPart, sealedLabel } from './secrets.js'
 
 /** @typedef {NonNullable<Config['matches']>[number]} Match */
 
@@ -31,7 +31,7 @@ export class Hits {
    * @param {Match} match
    */
   excerpt(config, match) {
-    if (isRevealed) return match.text
+    if (isRevealed) return withLabels(match.text)
     const id = JSON.stringify([idOf(config), config.version, match])
     if (!this.#excerpts.has(id) && config.size <= largestRead) {
       if (this.#excerpts.size >= mostKept) this.#excerpts.clear()
@@ -55,5 +55,13 @@ function maskedMatch(dataId, content, match) {
   const column = lines[match.line - 1]?.indexOf(match.text) ?? -1
   if (column < 0) return hidden // the content has changed since the search
   const from = lines.slice(0, match.line - 1).reduce((sum, line) => sum + line.length + 1, column)
-  return maskedPart(lines.join('\n').replaceAll('\r', '\n'), { from, to: from + match.text.length }, [dataId])
+  const text = lines.join('\n').replaceAll('\r', '\n')
+  const cut = findSealed(text).find((value) => value.from < from && from < value.to)
+  return withLabels(maskedPart(text, { from: cut?.from ?? from, to: from + match.text.length }, [dataId]))
 }
+
+/**
+ * Replaces the sealed values of an excerpt, which may end within one.
+ * @param {string} excerpt
+ */
+const withLabels = (excerpt) => excerpt.replace(/SEALED\(v\d+\.[\w.-]*(?:\)|$)/g, sealedLabel)

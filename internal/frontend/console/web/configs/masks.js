@@ -5,7 +5,8 @@
 /** @import { Range } from './secrets.js' */
 import * as cm from '../codemirror/codemirror.js'
 import { t } from '../i18n.js'
-import { findSecrets, mask } from './secrets.js'
+import { labelText, plainLabel, replacedLabel, replacedValues } from './sealedlabels.js'
+import { findSealed, findSecrets, mask } from './secrets.js'
 import { findSecretsOfSides } from './secretsides.js'
 
 /** @param {boolean} isChanged */
@@ -33,12 +34,9 @@ class Mask extends cm.WidgetType {
 const plainMask = cm.Decoration.replace({ widget: new Mask(false) })
 const changedMask = cm.Decoration.replace({ widget: new Mask(true) })
 
-/**
- * @param {Range[]} secrets
- * @param {Set<Range>} [changed]
- */
-function decorate(secrets, changed) {
-  return cm.Decoration.set(secrets.map((secret) => (changed?.has(secret) ? changedMask : plainMask).range(secret.from, secret.to)))
+/** @param {Range[]} secrets */
+function decorate(secrets) {
+  return cm.Decoration.set(secrets.map((secret) => plainMask.range(secret.from, secret.to)))
 }
 
 /**
@@ -79,33 +77,56 @@ function replaced(doc, secrets, replacement) {
 }
 
 /**
- * Returns the masks for both sides of a difference, or undefined if neither has a secret. They come as decorations,
- * and as texts for the unified view, which draws deleted lines without decorations.
+ * Returns the masks and the labels of sealed values for both sides of a difference, or undefined if there are none. They come
+ * as decorations, and as texts for the unified view, which draws deleted lines without decorations.
  * @param {cm.Text} a
  * @param {cm.Text} b
- * @param {string[]} dataIds
+ * @param {{ dataIds: string[], isRevealed: boolean }} options
  * @param {Parameters<typeof cm.Chunk.build>[2]} diffConfig
  */
-export function differenceMasks(a, b, dataIds, diffConfig) {
-  const [before, after] = findSecretsOfSides(a.toString(), b.toString(), dataIds)
-  if (!before.length && !after.length) return undefined
+export function differenceMasks(a, b, { dataIds, isRevealed }, diffConfig) {
+  const texts = [a.toString(), b.toString()]
+  const secrets = findSecretsOfSides(texts[0], texts[1], dataIds)
+  const hasSecrets = secrets.some((side) => side.length)
+  const sealed = texts.map((text) => findSealed(text))
+  const isSealed = new Set(sealed.flat())
+  if (!hasSecrets && !isSealed.size) return undefined
+  const masked = isRevealed ? [[], []] : secrets
   const chunks = cm.Chunk.build(a, b, diffConfig)
-  /** @param {cm.Chunk} chunk */
-  const deletedIn = (chunk) => before.filter((s) => s.from >= chunk.fromA && s.from < chunk.toA)
-  const changed = new Set(chunks.flatMap((chunk) => {
-    const old = deletedIn(chunk).map((s) => a.sliceString(s.from, s.to))
-    if (!old.length) return []
-    const current = after.filter((s) => s.from >= chunk.fromB && s.from < chunk.toB)
-    if (current.length === old.length) return current.filter((s, n) => b.sliceString(s.from, s.to) !== old[n])
-    const known = new Set(old)
-    return current.filter((s) => !known.has(b.sliceString(s.from, s.to)))
-  }))
+  /** @type {(chunk: cm.Chunk, ranges: Range[]) => Range[]} */
+  const deletedIn = (chunk, ranges) => ranges.filter((s) => s.from >= chunk.fromA && s.from < chunk.toA)
+  /** @type {(sides: Range[][], compare: typeof changedSecrets) => Range[]} */
+  const changesOf = ([before, after], compare) => chunks.flatMap((chunk) => {
+    const old = deletedIn(chunk, before)
+    return old.length ? compare(a, old, b, after.filter((s) => s.from >= chunk.fromB && s.from < chunk.toB)) : []
+  })
+  const changed = new Set([...changesOf(masked, changedSecrets), ...changesOf(sealed, replacedValues)])
+  const [before, after] = masked.map((side, n) => side.concat(sealed[n]).sort((x, y) => x.from - y.from))
+  /** @param {Range} s */
+  const decorationOf = (s) => isSealed.has(s) ? changed.has(s) ? replacedLabel : plainLabel : changed.has(s) ? changedMask : plainMask
+  /** @param {Range} s */
+  const textOf = (s) => (isSealed.has(s) ? labelText : maskText)(changed.has(s))
   return {
-    decorations: [decorate(before), decorate(after, changed)].map((masks) => cm.EditorView.decorations.of(masks)),
+    hasSecrets,
+    decorations: [before, after].map((side) => cm.EditorView.decorations.of(cm.Decoration.set(side.map((s) => decorationOf(s).range(s.from, s.to))))),
     texts() {
-      const deleted = new Set(chunks.flatMap(deletedIn))
+      const deleted = new Set(chunks.flatMap((chunk) => deletedIn(chunk, before)))
       const invisible = '\u2060' // keeps a deleted line different from a new line with another secret
-      return [replaced(a, before, (s) => deleted.has(s) ? mask + invisible : mask), replaced(b, after, (s) => maskText(changed.has(s)))]
+      return [replaced(a, before, (s) => deleted.has(s) ? textOf(s) + invisible : textOf(s)), replaced(b, after, textOf)]
     },
   }
+}
+
+/**
+ * Returns the new secrets of a changed block that differ from the old ones.
+ * @param {cm.Text} a
+ * @param {Range[]} before the secrets of the block in a
+ * @param {cm.Text} b
+ * @param {Range[]} current those in b
+ */
+function changedSecrets(a, before, b, current) {
+  const old = before.map((s) => a.sliceString(s.from, s.to))
+  if (current.length === old.length) return current.filter((s, n) => b.sliceString(s.from, s.to) !== old[n])
+  const known = new Set(old)
+  return current.filter((s) => !known.has(b.sliceString(s.from, s.to)))
 }

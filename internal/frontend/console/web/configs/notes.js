@@ -42,7 +42,7 @@ const origins = [
 
 /** @type {Wordings} An edit of keys has one clause for each kind of change. Keys have no blanks, unlike most of a user's messages. */
 const clauses = [
-  [/^(set|deleted) (\S+(?:, \S+)*)(?: and (\d+) more)?$/, ([, action, keys, more]) => t(`note.keys.${action}`, { keys: keyList(keys, more) })],
+  [/^(set|deleted|sealed) (\S+(?:, \S+)*)(?: and (\d+) more)?$/, ([, action, keys, more]) => t(`note.keys.${action}`, { keys: keyList(keys, more) })],
   [/^copied (?:(\S+(?:, \S+)*)(?: and (\d+) more)? )?from (.+)$/, ([, keys, more, source]) => {
     const origin = reword(origins, source)
     return origin ? t(keys ? 'note.keys.copied' : 'note.copied', { keys: keyList(keys, more), origin }) : ''

@@ -44,8 +44,8 @@ export function askToRollBack(key, version, known, done) {
         ${earlier.warning ? html`<p class="banner bad">${t('rollback.warning', { version, warning: plain(serverText(earlier.warning, earlier.warningCode)) })}</p>` : nothing}
         <p class="muted">${t('rollback.why')} ${keepsAttributes ? t('rollback.keeps') : nothing}</p>${watch.reach()}${watch.disturbance()}${messageField()}`
     },
-    async run(form, ifPlan) {
-      const outcome = await send('POST', 'config/rollback', { ...key, version, ifPlan, message: textOf(form, 'message') })
+    async run(form, ifPlan, _, accept) {
+      const outcome = await send('POST', 'config/rollback', { ...key, version, ifPlan, accept, message: textOf(form, 'message') })
       say(outcome.change === 'unchanged' ? t('difference.none') : t('publish.done', { version: outcome.version }))
       done?.()
     },

@@ -15,6 +15,9 @@ import { anchoredValue, groupOf, readAll, valuesOf } from './secretvalues.js'
 /** Replaces a secret of any length. */
 export const mask = '••••••'
 
+/** Stands for a sealed value on the screen. */
+export const sealedLabel = 'SEALED(…)'
+
 const deepestEscape = 2 // levels, as in JSON within JSON within JSON
 const escapeSequence = /\\u[\da-fA-F]{4}|\\.|&(?:quot|lt|gt|amp);/g
 /** @type {Record<string, string>} */
