@@ -153,10 +153,7 @@ func (rn *Runner) Start(ctx context.Context, req *Request) (*opsv1.Rollout, erro
 		case err != nil:
 			return nil, err
 		case now != nil && (now.State == opsv1.RolloutRunning || now.Ended != 0):
-			if err := rn.checkSamePlan(req); err != nil {
-				return nil, err
-			}
-			return now, nil
+			return ifSamePlan(now, req)
 		}
 	}
 	one.record.Percent, one.record.Release = r.Percent, r.Version
@@ -168,25 +165,23 @@ func (rn *Runner) Start(ctx context.Context, req *Request) (*opsv1.Rollout, erro
 	if err := rn.launch(ctx, one, r); err != nil && !rn.hasStepOf(key, r) {
 		return nil, err
 	}
-	if err := rn.checkSamePlan(req); err != nil { // another request may have come first
-		return nil, err
+	now, err := rn.Describe(ctx, key)
+	if err != nil || now == nil || one.hasBegun {
+		return now, err
 	}
-	return rn.Describe(ctx, key)
+	return ifSamePlan(now, req) // another request has come first
 }
 
-// checkSamePlan returns an error if the rollout of a request's content runs with other steps or another hold.
-func (rn *Runner) checkSamePlan(req *Request) error {
-	c := rn.deps.Store.Peek(req.Change.Key)
-	step := c.Live(Release)
-	if step == nil || step.MD5 != catalog.Sum(req.Change.Content) {
-		return nil
+// ifSamePlan returns now, or an error if it runs with other remaining steps or another hold than a request asks for. The
+// stored plan cannot tell, because a run that continues a step may not have stored its own yet.
+func ifSamePlan(now *opsv1.Rollout, req *Request) (*opsv1.Rollout, error) {
+	isSame := slices.Equal(StepsFrom(now.Percent, now.Steps), StepsFrom(now.Percent, req.Steps)) && now.HoldMillis == req.Hold.Milliseconds()
+	if isSame || now.State != opsv1.RolloutRunning {
+		return now, nil
 	}
-	plan := planOf(c, step)
-	if plan.Steps == nil || slices.Equal(plan.Steps, req.Steps) && plan.Hold == req.Hold {
-		return nil
-	}
-	return phrase.Errorf("rollout-other-plan", "%{user}s is already rolling this content out with another plan (%s). To use yours, stop that rollout first",
-		"{user} 已在按另一个计划分批发布该内容。要使用你的计划，请先停止那次分批发布。", textvalue.Printable(step.Author().Name()), plan.Describe())
+	plan := Plan{Steps: now.Steps, Hold: time.Duration(now.HoldMillis) * time.Millisecond}
+	return nil, phrase.Errorf("rollout-other-plan", "%{user}s is already rolling this content out with another plan (%s). To use yours, stop that rollout first",
+		"{user} 已在按另一个计划分批发布该内容。要使用你的计划，请先停止那次分批发布。", textvalue.Printable(cmp.Or(now.User, "-")), plan.Describe())
 }
 
 // newRun completes a request with the content and the plan of the rollout that it continues.
