@@ -6,9 +6,11 @@ type ConfigSeal struct {
 	Configs []ConfigSealTarget `json:"configs"`
 }
 
-// ConfigSealTarget says what to seal in one configuration. The default group is DEFAULT_GROUP.
+// ConfigSealTarget says what to seal in one configuration. The defaults are the namespace of the request and DEFAULT_GROUP.
 type ConfigSealTarget struct {
-	ConfigKey
+	Namespace string `json:"namespace,omitempty"`
+	Group     string `json:"group,omitempty"`
+	DataID    string `json:"dataId"`
 	// Keys are those of YAML or properties, such as db.password. Their values are sealed in all versions.
 	Keys []string `json:"keys,omitempty"`
 	// Ranges are strings or parts of strings, without quotes. One that is the whole value of a key counts as that key.

@@ -84,10 +84,14 @@ value at once, use "config set-key --seal".`,
 		case *valueFile != "":
 			return c.printSealed(ctx, key, args[1], *valueFile)
 		case len(args) > 1:
-			return c.seal(ctx, []opsv1.ConfigSealTarget{{ConfigKey: key, Keys: args[1:]}}, nil)
+			return c.seal(ctx, []opsv1.ConfigSealTarget{sealTarget(key, args[1:]...)}, nil)
 		}
 		return c.sealSecrets(ctx, key)
 	})
+}
+
+func sealTarget(key opsv1.ConfigKey, keys ...string) opsv1.ConfigSealTarget {
+	return opsv1.ConfigSealTarget{Namespace: key.Namespace, Group: key.Group, DataID: key.DataID, Keys: keys}
 }
 
 // printSealed prints a new value for a file in git.
@@ -126,7 +130,7 @@ func (c *sealer) sealSecrets(ctx context.Context, key opsv1.ConfigKey) error {
 
 // secretsOf returns the secrets in the versions that clients get. It includes those that are sealed, because old versions may still show them.
 func (c *sealer) secretsOf(ctx context.Context, masks *secretmask.Rule, config *opsv1.Config) (opsv1.ConfigSealTarget, error) {
-	target := opsv1.ConfigSealTarget{ConfigKey: config.ConfigKey}
+	target := sealTarget(config.ConfigKey)
 	versions := []opsv1.ConfigVersion{config.ConfigVersion}
 	for _, release := range config.Releases {
 		var gray opsv1.Config
