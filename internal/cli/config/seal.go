@@ -13,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
-	"github.com/rollcall-registry/rollcall/internal/base/textfile"
 	"github.com/rollcall-registry/rollcall/internal/cli/argcheck"
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
@@ -47,7 +46,8 @@ which no wildcard includes. Grant it first.
 
 With --value-file, the command changes nothing. It prints a new value of KEY in sealed form, with the
 quotes that it needs, for a file in git. That needs only the permission to write. To publish a new
-value at once, use "config set-key --seal".`,
+value at once, use "config set-key --seal". In JSON, TOML, XML and text, or inside a URL, give the
+'SEALED(…)' that the new value replaces instead of KEY.`,
 		Example: `  rollcall permissions add shop r 'prod:*:secret/shop.yaml'
   rollcall config seal -n prod shop.yaml db.password
   rollcall config seal -n prod --all
@@ -72,7 +72,7 @@ value at once, use "config set-key --seal".`,
 	return command(p, cmd, func(ctx context.Context, s *session, args []string) error {
 		c.session = s
 		if *valueFile != "" && (len(args) != 2 || c.dryRun || c.message != "") {
-			return program.Usagef("--value-file needs NAME and exactly one KEY, and no --all, --dry-run or --message")
+			return program.Usagef("--value-file needs NAME and exactly one KEY or 'SEALED(…)', and no --all, --dry-run or --message")
 		}
 		if *all {
 			return c.sealAll(ctx)
@@ -92,19 +92,6 @@ value at once, use "config set-key --seal".`,
 
 func sealTarget(key opsv1.ConfigKey, keys ...string) opsv1.ConfigSealTarget {
 	return opsv1.ConfigSealTarget{Namespace: key.Namespace, Group: key.Group, DataID: key.DataID, Keys: keys}
-}
-
-// printSealed prints a new value for a file in git.
-func (c *sealer) printSealed(ctx context.Context, key opsv1.ConfigKey, name, file string) error {
-	value, err := readInput(ctx, c.session, file, func(in io.Reader) (string, error) { return textfile.ReadSecretFrom(in, fileName(file)) })
-	if err != nil {
-		return err
-	}
-	answer, err := c.sealValue(ctx, key, opsv1.NewValue{Key: name, Value: value})
-	if err != nil {
-		return err
-	}
-	return c.print(answer, answer.Text+"\n")
 }
 
 func (s *session) sealValue(ctx context.Context, key opsv1.ConfigKey, value opsv1.NewValue) (answer opsv1.SealedValue, err error) {
@@ -241,7 +228,8 @@ func (c *sealer) seal(ctx context.Context, targets []opsv1.ConfigSealTarget, pre
 	if c.dryRun {
 		c.consent.Preview(append(previewed, remote.Objections(done.Objections)...))
 	} else if slices.ContainsFunc(done.Configs, func(config opsv1.SealedConfig) bool { return len(config.Versions) > 0 }) {
-		c.noteRemains(done.Remains, `Whoever has read a password still knows it, so change it with "config set-key --seal". Copies remain:`)
+		c.noteRemains(done.Remains, "Whoever has read a password still knows it, so change it with\n"+
+			`"config set-key --seal" or "config seal --value-file". Copies remain:`)
 	}
 	return nil
 }

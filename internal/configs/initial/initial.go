@@ -72,6 +72,9 @@ func (i Importer) Import(ctx context.Context, sources []string) error {
 func (i Importer) store(ctx context.Context, all *set) error {
 	request := configs.Request{Changes: all.changes, Author: catalog.Author{API: "import-configs"}, Message: "imported at the first start", DryRun: true}
 	if _, err := i.Store.Write(ctx, request); err != nil {
+		if key, ok := configs.RefusedKey(err); ok {
+			return fmt.Errorf("%s: %w", key, err)
+		}
 		return err
 	}
 	if !i.Store.IsNew() { // the dry run has synced this member with its cluster

@@ -1,6 +1,7 @@
 package syntax
 
 import (
+	"cmp"
 	"errors"
 	"regexp"
 	"slices"
@@ -56,7 +57,7 @@ func (f *File) Set(name, value string) (*File, error) {
 	case e.value == value && !e.rewritten:
 		return f, nil
 	}
-	if err := f.checkLineEnds(name); err != nil {
+	if err := cmp.Or(f.checkLineEnds(name), checkSealedStay(name, e.value, value)); err != nil {
 		return nil, err
 	}
 	replace := f.replaceProperty
@@ -142,6 +143,9 @@ func (f *File) Add(name, value string) (*File, error) {
 		return nil, phrase.New("key-invalid", "%{key}.300q is not a valid key; write a dotted path without spaces, such as pool.size",
 			"“{key}”不是有效的键，请使用不含空格、以点分隔的路径，例如 pool.size", name)
 	}
+	if err := checkSealedStay(name, "", value); err != nil {
+		return nil, err
+	}
 	return f.insert(name, f.spell(value), []entry{{name: name, value: value}})
 }
 
@@ -180,6 +184,9 @@ func (f *File) Copy(from *File, name string) (*File, error) {
 
 // insertCopy adds an absent key, which has the value v and the entries want in from.
 func (f *File) insertCopy(from *File, v Value, want []entry) (*File, error) {
+	if err := f.checkSealedCopy(from, v.Key, want); err != nil {
+		return nil, err
+	}
 	switch {
 	case f.typ != from.typ && (v.List || v.Rewritten):
 		return nil, inSource(v.refuse(phrase.New("key-other-format", "has a value that cannot be copied to another format", "的值无法复制到另一种格式")))

@@ -9,6 +9,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/rollcall-registry/rollcall/internal/configs/sealed"
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
@@ -106,6 +107,9 @@ func (f *File) replaceYAML(e *entry, value string) (splice, error) {
 		return splice{}, key.refuse(phrase.New("key-no-colon", "has no colon", "后面没有冒号"))
 	}
 	spelled := spellYAML(value, n.Style, e.yaml.inFlow)
+	if sealed.Has(value) {
+		spelled = spellSealed(value, followAlias(n).Style)
+	}
 	if start == end && !strings.HasSuffix(f.text[:start], " ") {
 		spelled = " " + spelled
 	}
