@@ -38,3 +38,14 @@ func TestImportAtStartNamesTheRefusedConfiguration(t *testing.T) {
 		t.Errorf("got %+v", got)
 	}
 }
+
+func TestRefusedReadNamesThePermissionForSealedValues(t *testing.T) {
+	t.Parallel()
+	admin := newWorkplace(t, withLogin).as("nacos")
+	proxy := admin.addUser("proxy", "prod:*:*")
+	admin.pipe("password: hunter2\n", "config publish a.yaml", exitOK)
+	admin.run("config seal a.yaml", exitOK)
+	for _, line := range []string{"render --config a.yaml -", "config watch --listen a.yaml"} {
+		proxy.run(line, exitFailed, "prod:DEFAULT_GROUP:secret/a.yaml")
+	}
+}

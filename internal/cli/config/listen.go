@@ -139,7 +139,7 @@ func (w *watcher) openListener(ctx context.Context, options []rollcall.Option, a
 	watch, err := client.Watch(limited, sdk.Key(w.key))
 	if err != nil {
 		client.Close()
-		return nil, w.WithAdvice(ctx, err)
+		return nil, w.WithConfigAdvice(ctx, w.key, err)
 	}
 	return &listener{address: address, client: client, watch: watch}, nil
 }

@@ -43,6 +43,17 @@ func (c *Client) ExplainForbidden(err error) error {
 	return &AdvisedError{text + "; " + advice, err}
 }
 
+// WithConfigAdvice is [Client.WithAdvice] for the read of a configuration, which may need either of two permissions.
+func (c *Client) WithConfigAdvice(ctx context.Context, key opsv1.ConfigKey, err error) error {
+	if c.Login == nil || !errors.Is(err, rollcall.ErrForbidden) {
+		return c.WithAdvice(ctx, err)
+	}
+	scope := cmp.Or(key.Namespace, c.NamespaceID()) + ":" + cmp.Or(key.Group, DefaultGroup)
+	text := fmt.Sprintf(`the server refuses the read: %s needs the permission "r" on %s:config/%s, and for sealed values also on %[2]s:secret/%[3]s, `+
+		"which no wildcard includes", c.Login.name(), scope, key.DataID)
+	return &AdvisedError{text + "; " + c.loginAdvice(), err}
+}
+
 // suggestNamespace adds the user's namespaces to a refusal in the default namespace, if the user has chosen
 // none and has no permission there. Such a user has forgotten a flag, and needs no further permission.
 // err may be nil.

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/rollcall-registry/rollcall/api/opsv1"
 	rollcall "github.com/rollcall-registry/rollcall/client"
 	"github.com/rollcall-registry/rollcall/client/configs"
 	"github.com/rollcall-registry/rollcall/internal/base/sleep"
@@ -114,7 +115,7 @@ func (v *view) version(name string) (c *config, version configs.Config, err erro
 	if version.Exists() || v.isLenient {
 		return c, version, nil
 	}
-	err = fmt.Errorf("configuration %s: %w", name, v.client.WithAdvice(v.ctx, err))
+	err = fmt.Errorf("configuration %s: %w", name, v.client.WithConfigAdvice(v.ctx, opsv1.ConfigKey(c.key), err))
 	if v.template.Name() == configTemplate { // it has no line to name
 		v.missing = err
 	}
