@@ -3,6 +3,7 @@ package auth
 import (
 	"cmp"
 	"crypto/rand"
+	"slices"
 )
 
 // This file decides whose accounts a server has after a restore. People restore a backup to undo a mistake in their
@@ -31,9 +32,13 @@ type origin struct {
 	Line string `json:"line,omitempty"`
 	// Inherited is the time of the backup with which the server began. What other servers of the line saved later is not its past.
 	Inherited int64 `json:"inherited,omitempty"`
-	// Undo is the time of the backup that undoes the last restore that has replaced the accounts.
-	Undo int64 `json:"undo,omitempty"`
+	// Undos has the times of the backups that undo the last restores that have replaced the accounts, oldest first.
+	// Somebody who has tried several wrong backups goes back to before the first.
+	Undos []int64 `json:"undos,omitempty"`
 }
+
+// maxUndos limits [origin.Undos]. The server keeps fewer of these backups, but an operator may have copied one.
+const maxUndos = 16
 
 // ExpectRestore gives the next [StateMachine.AdaptBackup] its facts.
 func (d *Directory) ExpectRestore(r Restore) {
@@ -61,7 +66,7 @@ func (r Restore) isPast(backup, present origin) bool {
 
 // keepsAccounts reports whether the present accounts stay.
 func (r Restore) keepsAccounts(backup, present origin) bool {
-	return r.isPast(backup, present) && !r.InDoubt && r.Made != present.Undo
+	return r.isPast(backup, present) && !r.InDoubt && !slices.Contains(present.Undos, r.Made)
 }
 
 // originAfter returns the origin of a backup's accounts once they have replaced the present ones.
@@ -74,6 +79,7 @@ func (r Restore) originAfter(backup, present origin) origin {
 	case r.Maker != r.Server:
 		backup = origin{Line: rand.Text()} // so the next backup of that server replaces them again
 	}
-	backup.Undo = r.Saved
+	undos := slices.DeleteFunc(slices.Clone(present.Undos), func(made int64) bool { return made == r.Made })
+	backup.Undos = append(undos[max(len(undos)+1-maxUndos, 0):], r.Saved)
 	return backup
 }

@@ -55,6 +55,10 @@ func TestWhoseAccountsARestoreLeaves(t *testing.T) {
 	undo = a.restore(t, "another server's backup", foreign, taken)
 	a.restore(t, "its undo", undo, taken)
 	a.restore(t, "the same undo again", undo, kept)
+	undo = a.restore(t, "a first wrong backup", foreign, taken)
+	a.restore(t, "a second wrong one, which is its own", own, taken)
+	a.restore(t, "the undo of both", undo, taken)
+	a.restore(t, "that undo again", undo, kept)
 
 	a.inDoubt = true
 	undo = a.restore(t, "on hold", own, taken)

@@ -132,6 +132,7 @@ func TestRestoreRevivesNothingThatHasEnded(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.run("users", exitOK, "erin")
+	w.run("restore --yes @b", exitOK, `"carol" was deleted after the backup`)
 	w.run("restore --yes "+answer.Replaced, exitOK)
 	if got := w.run("users", exitOK, "dave"); strings.Contains(got.stdout, "erin") {
 		t.Errorf("the undo has kept the other server's users:\n%s", got.stdout)
