@@ -77,3 +77,13 @@ func TestErasedContentLeavesTheDataDirectory(t *testing.T) {
 	waittest.Until(t, "the files have lost only the erased content", func() bool { return !isInAFile(leak) && isInAFile(kept) })
 	w.wantContent("db.yaml 1", kept)
 }
+
+func TestErasedConfigurationPromisesNoRollback(t *testing.T) {
+	t.Parallel()
+	w := newWorkplace(t)
+	w.pipe("leaked", "config publish a", exitOK)
+	w.run("config delete a", exitOK)
+	w.run("config get a", exitFailed, "a rollback brings it back")
+	w.run("config erase a 1 --accept erases", exitOK)
+	w.run("config get a", exitFailed, "deleted with version 2, and its content has been erased")
+}

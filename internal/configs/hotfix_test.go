@@ -249,7 +249,7 @@ func TestHotfixTellsAWriterNothing(t *testing.T) {
 	sub := configs.Submission{Permissions: writerOnly{}, IsApply: true}
 	sub.Author.Source, sub.Changes = "git", []catalog.Change{{Key: m.key("prod"), Content: "password=right"}}
 	_, err := m.store.Submit(t.Context(), sub)
-	if text := m.hotfixOf(err).Why.Text; strings.Contains(text, "password") || strings.Contains(text, "ann") {
+	if text := m.hotfixOf(err).Why.Text; !strings.HasSuffix(text, "v2, in which somebody has changed or deleted the configuration") {
 		t.Errorf("got %s", text)
 	}
 }

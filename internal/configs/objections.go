@@ -117,12 +117,11 @@ func objectToHotfix(sub *Submission, change *catalog.Change, h *catalog.Hotfix) 
 	if len(h.Keys) > mostKeys {
 		keys += ", …"
 	}
-	author := "-"
-	if sub.Permissions.MayRead(change.Key) {
-		author = h.By.Author().Name()
-	}
+	author := h.By.Author().Name()
 	var cause phrase.Phrase
 	switch {
+	case !sub.Permissions.MayRead(change.Key):
+		cause = phrase.New("hotfix-unreadable", "somebody has changed or deleted the configuration", "有人修改或删除了该配置")
 	case h.By.Op == catalog.Deleted:
 		cause = phrase.New("hotfix-deleted", "%{author}s has deleted the configuration", "{author} 删除了该配置", author)
 	case h.RolledBack != nil && keys != "":

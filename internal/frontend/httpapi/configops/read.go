@@ -84,6 +84,11 @@ func (a *API) get(x *httpd.Exchange) (any, error) {
 		return nil, err
 	}
 	if v.Op == catalog.Deleted && (number == 0 || raw) {
+		before := c.Before(v)
+		if before != nil && before.IsErased() {
+			return nil, opswire.NewRefusal(404, phrase.New("config-deleted-erased", "%s was deleted with version %{version}d, and its content has been erased",
+				"该配置已在 v{version} 被删除，其内容已被擦除。", c.Key, v.Number))
+		}
 		return nil, opswire.NewRefusal(404, phrase.New("config-deleted", "%s was deleted with version %{version}d; a rollback brings it back",
 			"该配置已在 v{version} 被删除，可以通过回滚恢复。", c.Key, v.Number))
 	}
