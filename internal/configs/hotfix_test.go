@@ -277,13 +277,39 @@ func TestBaseMakesNoVersion(t *testing.T) {
 	m.run("apply:a=100")
 }
 
-func TestErasedBaseObjectsToNothing(t *testing.T) {
-	m := newTeam(t, "o.properties", configs.Options{})
-	m.run("apply:a=leaked prod:a=99 prod*")
-	if _, err := m.store.Erase(t.Context(), catalog.Erase{Key: m.key("prod"), Versions: []int64{1}}); err != nil {
-		t.Fatal(err)
+func TestErasedBase(t *testing.T) {
+	for _, tt := range []struct {
+		name, steps string
+		namespace   string // of the erased version
+		version     int64
+		last        string
+		objects     bool
+	}{
+		{"the leaked file", "apply:a=leaked prod:a=99 prod*", "prod", 1, "apply:a=leaked", true},
+		{"a deleted key", "apply:a=leaked,b=1 prod:b=1", "prod", 1, "apply:b=1,a=leaked", true},
+		{"a deleted configuration", "apply:a=leaked prod-", "prod", 1, "apply:a=leaked", true},
+		{"the leaked export", "prod:a=leaked export:X prod:a=99", "prod", 1, "import:X:a=leaked", true},
+		{"the leaked source", "dev:a=leaked dev>prod prod:a=99", "prod", 1, "dev>prod", true},
+		{"a leaked key of the source", "prod:b=1 dev:b=1,a=leaked dev>prod/a prod:b=1,a=99", "prod", 2, "dev>prod", true},
+		{"the corrected file", "apply:a=leaked prod:a=99", "prod", 1, "apply:a=99", false},
+		{"a correction by the file", "apply:a=leaked apply:a=99", "prod", 1, "apply:a=2", false},
+		{"a correction in both", "dev:a=leaked dev>prod prod:a=99 dev:a=99 dev:a=99,b=1", "prod", 1, "dev>prod", false},
+		{"an erasure in the source", "prod:a=1 prod>review review:a=2", "review", 1, "review>prod", false},
+		{"a copy of another key", "dev:a=leaked dev>prod prod:a=99 dev:a=leaked,b=1", "prod", 1, "dev>prod/b", false},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			m := newTeam(t, "o.properties", configs.Options{})
+			m.run(tt.steps)
+			if _, err := m.store.Erase(t.Context(), catalog.Erase{Key: m.key(tt.namespace), Versions: []int64{tt.version}}); err != nil {
+				t.Fatal(err)
+			}
+			m.restart()
+			if tt.objects {
+				m.accepted = confirm.Accepted{m.hotfixOf(m.do(tt.last)).Acceptance()}
+			}
+			m.run(tt.last)
+		})
 	}
-	m.run("apply:a=2")
 }
 
 func TestDeletedNamespaceEndsItsBases(t *testing.T) {

@@ -192,7 +192,7 @@ func (c *Config) StopsApplies(v *Version) (folder string, stops bool) {
 		folder = c.Source
 	}
 	if base, _ := c.basesFor(Applies); base != nil {
-		return folder, base.Content != v.Content && !base.IsErased()
+		return folder, base.Content != v.Content || base.IsErased()
 	}
 	return folder, folder != ""
 }

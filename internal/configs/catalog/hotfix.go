@@ -41,7 +41,7 @@ type Hotfix struct {
 //
 // The change undoes a key that has changed since the base, unless the new content has the key's current value. If the base
 // was rolled back, the change is the correction once it alters one of the undone keys. A content without keys counts as one
-// key, and has no such exception.
+// key, and has no such exception. So does a content whose base has been erased.
 func FindHotfix(target, source *Config, change *Change, read KeyReader) *Hotfix {
 	p, current := change.Provenance, target.newestNormal()
 	switch {
@@ -116,6 +116,11 @@ func (c *comparison) findBasesOfCopy(source *Config) {
 	here, keysHere := t.basesFor(copyOrigin(*p.From))
 	there, keysThere := source.basesFor(copyOrigin(t.Key))
 	stored := newer(here, there)
+	for _, v := range []*Version{here, there} {
+		if v != nil && stored.IsErased() && !v.IsErased() { // both had the same content
+			stored = v
+		}
+	}
 	c.base = newer(stored, c.sharedVersion(source, stored))
 	// A release has skipped a stage if both sides have copied from a third, and the source has done so last.
 	for _, b := range t.bases().List {
@@ -176,7 +181,10 @@ func (c *comparison) sharedVersion(source *Config, stored *Version) *Version {
 
 func (c *comparison) hotfix() *Hotfix {
 	if c.base != nil && c.base.IsErased() {
-		c.base = nil
+		if len(c.change.Provenance.Keys) == 0 { // the origin may still have the leaked password
+			return &Hotfix{Current: c.current, By: c.author(nil)}
+		}
+		c.base = nil // a copy of keys only adds them
 	}
 	if len(c.keyBases) == 0 && (c.base == nil || c.base.Content == c.current.Content) {
 		return nil
@@ -258,7 +266,11 @@ func (c *comparison) changedKeys() (changed Keys, ok bool) {
 		compare(then, func(string) bool { return true })
 	}
 	for _, b := range c.keyBases {
-		compare(c.keysOf(b.version), func(id string) bool { return slices.Contains(b.keys, keySum(id)) })
+		then := c.keysOf(b.version)
+		if b.version.IsErased() {
+			then = Keys{} // so each key that it has carried counts as changed
+		}
+		compare(then, func(id string) bool { return slices.Contains(b.keys, keySum(id)) })
 	}
 	return changed, true
 }
