@@ -48,7 +48,7 @@ func deleteRoleCommand(p *program.Process) *cobra.Command {
 of USER, delete the role with its permissions.`,
 		Example: `  rollcall roles delete dev bob
   rollcall roles delete dev --all`,
-		Args: program.Args(1, 2),
+		Args: program.NonEmptyArgs(1, 2),
 	}
 	all := cmd.Flags().Bool("all", false, "Take the role from all users, and delete its permissions.")
 	credentials := credentialsFlag(cmd)
