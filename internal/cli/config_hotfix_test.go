@@ -109,7 +109,7 @@ func TestNewNamespaceHasNoBases(t *testing.T) {
 	w.run("config delete G/a.yaml", exitOK)
 	w.run("config apply @git", exitFailed, "has deleted")
 	w.run("namespaces delete prod", exitOK)
-	w.run("namespaces add prod", exitOK)
+	w.run("namespaces add prod --accept old-contents", exitOK)
 	w.run("config apply @git", exitOK, "1 created")
 }
 

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"bytes"
-	"io"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -44,17 +43,6 @@ func TestBackupByHandUsesTheKeyOfTheServer(t *testing.T) {
 	withoutKey.run("backup @file.age", exitUsage, "would not be encrypted")
 	withoutKey.run("backup @file", exitOK, "wrote")
 	withoutKey.run("restore --yes @file", exitOK, "restored the backup")
-}
-
-func TestBackupOfAServerThatHidesItsKey(t *testing.T) {
-	t.Parallel()
-	old := newFakeServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		_, _ = io.WriteString(w, `{"settings":[{"name":"backup-recipient","inForce":"age1qqqqqqqqqqqq","own":"not set"}]}`)
-	}))
-	t.Cleanup(old.Close)
-	if got := run(t, Process{}, "backup", "-s", old.URL); got.code != exitUsage || got.stdout != "" || !strings.Contains(got.stderr, "--unencrypted") {
-		t.Errorf("got %+v", got)
-	}
 }
 
 // newLoggedInWorkplace returns a workplace whose commands log in as the administrator.

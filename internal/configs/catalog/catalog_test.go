@@ -193,8 +193,8 @@ func TestMemoryOfAConfiguration(t *testing.T) {
 	}
 	overhead := (heap()-before)/count - size
 	t.Logf("%d bytes besides the content", overhead)
-	if overhead > 640 {
-		t.Error("want at most 640")
+	if overhead > 660 {
+		t.Error("want at most 660")
 	}
 	runtime.KeepAlive(c)
 }

@@ -401,7 +401,7 @@ func TestConfigPublishKeepsAttributesAndNamesTheAuthor(t *testing.T) {
 		c.publish("n/g/d", "a: 1", `,"additionMap":{"type":"yaml","desc":"about","config_tags":"x","encryptedDataKey":"k"}`)
 		c.publish("n/g/d", "a: 2", `,"additionMap":{"type":"","config_tags":"","src_user":"bob"}`)
 		v := r.configs.Peek(parseKey("n/g/d")).Current
-		expect(t, "attributes", fmt.Sprintf("%v %q", v.Attributes(), v.DataKey), `{yaml  about x   } ""`)
+		expect(t, "attributes", fmt.Sprintf("%v %q", v.Attributes(), v.DataKey), `{yaml  about x    } ""`)
 		expect(t, "author", fmt.Sprintf("%s %s %s %s", v.Author().User, v.Author().Stated, v.Author().From, v.Author().API), "alice bob 10.0.0.7 grpc")
 	})
 }

@@ -69,7 +69,7 @@ func TestOpenRefuses(t *testing.T) {
 		says  string
 	}{
 		{"a newer format", map[string]string{formatName: `{"format":99,"id":"a"}`}, ErrNewer, "format 99 and this version understands up to"},
-		{"a newer format that looks different", map[string]string{formatName: `{"format":9,"id":"a","shards":[1]}`}, ErrNewer, "format 9"},
+		{"a newer format that looks different", map[string]string{formatName: `{"format":98,"id":"a","shards":[1]}`}, ErrNewer, "format 98"},
 		{"a migration to a newer format", map[string]string{formatName: `{"format":1,"id":"a","migrating_to":99}`}, ErrNewer, "format 99"},
 		{"a format file that is no JSON", map[string]string{formatName: `{"for`}, nil, "format.json is damaged"},
 		{"a format file without a format", map[string]string{formatName: `{}`}, nil, "format.json is damaged"},
