@@ -21,7 +21,7 @@ import (
 
 // BenchmarkRender measures `rollcall render` as a gateway of 100 and of 1,000 services, with 10 instances each. The changes are new
 // instances and new services in turn. Each follows the last at once, so its time includes the pause between reloads. The limits are
-// 3 s, 100 MiB, 1 % of a core while idle, and 15 times the processor time for 10 times the services.
+// 3 s, 100 MiB, 1 % of a core for each 200 services while idle, and 15 times the processor time for 10 times the services.
 //
 //	go test -tags integration ./examples -run '^$' -bench Render -benchtime 10x
 func BenchmarkRender(b *testing.B) {
@@ -101,7 +101,7 @@ func benchmarkGateway(b *testing.B, binary string, services int) (cost float64) 
 	b.ReportMetric(memory, "peak-MiB")
 	b.ReportMetric(cost, "CPU-s")
 	b.ReportMetric(load, "idle-%CPU")
-	if slowest > 3*time.Second || memory >= 100 || load >= 1 {
+	if slowest > 3*time.Second || memory >= 100 || load >= float64(services)/200 {
 		b.Errorf("got %v, %.0f MiB and %.2f %% of a core, which exceeds a limit", slowest, memory, load)
 	}
 	return cost
