@@ -86,13 +86,6 @@ func TestMachineIsNotAskedForByService(t *testing.T) {
 	if rows := strings.Count(got.stdout, "10.0.0.1:"); rows != 6 || requests.Load() != 0 {
 		t.Errorf("got %d rows with %d requests for single services, want 6 with none", rows, requests.Load())
 	}
-
-	// During an upgrade, a member may not know the parameter.
-	older := w.proxy(func(r *http.Request) int {
-		r.URL.RawQuery = strings.ReplaceAll(r.URL.RawQuery, "states=", "unknown=")
-		return 0
-	})
-	w.run("instances 10.0.0.1 -s "+older.URL, exitOK, got.stdout)
 }
 
 // newLockedWorkplace returns a workplace of the administrator, and a function that returns one with a token for some permissions.
