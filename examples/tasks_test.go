@@ -140,7 +140,7 @@ func tasks(webhook string) map[string]task {
 		"problems.md": {
 			setup:   running + prod,
 			replace: []string{"unsilence 3", "unsilence 1"},
-			skip:    []string{"problems resolve"}, // a problem takes minutes to open
+			skip:    []string{"problems resolve", "silence --problem"}, // a problem takes minutes to open
 		},
 		"secrets.md": {
 			setup: running + "rollcall namespaces add prod\nopenssl rand -hex 16 | rollcall users add shop --new-password-file -\nrollcall roles add shop shop\n" +

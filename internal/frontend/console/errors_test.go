@@ -52,7 +52,7 @@ func testErrors(t *testing.T, chromium context.Context) {
 		{"DELETE service?namespace=dev&service=a", "", "仍有实例"},
 		{"POST service?service=b", "", ""},
 		{"POST service?service=b", "", "已存在"},
-		{"POST service?service=a b", "", "只能包含以下字符"},
+		{"POST service?service=a b", "", "不能包含空格"},
 		{"PATCH service?service=b&selector=x", "", "选择器应写成"},
 		{"GET clients/x", "", "已断开连接"},
 		{"PUT switches/defaultCacheMillis?value=1", "", "不能小于 1000"},
@@ -63,7 +63,7 @@ func testErrors(t *testing.T, chromium context.Context) {
 		{"DELETE users/nacos", "", "唯一的管理员"},
 		{"POST permissions?role=x&action=r&resource=*", "", "角色 x 不存在"},
 		{"POST tokens?name=a b&grant=r *", "", "名称“a b”无效"},
-		{"POST tokens?name=a&grant=r *&ttl=x", "", "720h 的形式"},
+		{"POST tokens?name=a&grant=r *&ttl=x", "", "12h 或 90d 的形式"},
 	} {
 		method, path, _ := strings.Cut(tt.request, " ")
 		got := evaluate[string](p, fmt.Sprintf(`(async () => {
