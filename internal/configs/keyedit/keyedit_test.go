@@ -137,7 +137,7 @@ func TestComputeTakesTurns(t *testing.T) {
 		}
 		got, err := b.Compute(new(limited.NewRequest(t.Context(), sender("editor"))), yaml("\ufeffa: 1\r\nb: 1\r\n"))
 		if want := "\ufeffa: 2\r\nc: ${d}\r\ne: 3\r\n"; err != nil || got.Text != want || len(got.Changed) != len(b.Edits) || len(got.LeftBehind) != 1 {
-			t.Errorf("got %q, %v; want %q", got, err, want)
+			t.Errorf("got %+v, %v; want %+v", got, err, want)
 		}
 		for range b.Edits {
 			if err := <-served; err != nil {
