@@ -201,5 +201,14 @@ func wireBackup(i consensus.BackupInfo) opsv1.BackupInfo {
 // there are always some while clients register. The log compares each write with the current version.
 type configLog struct{ *state.Log }
 
+// checkMembers is CheckCommand for an error that people read. It names the member, but not the command of the log.
+func (l configLog) checkMembers(name string) error {
+	err := l.CheckCommand(name)
+	if unknown, ok := errors.AsType[*consensus.UnknownCommandError](err); ok {
+		return fmt.Errorf("member %s at %s runs an older version; upgrade or remove that member", unknown.Member.ID, unknown.Member.Address)
+	}
+	return err
+}
+
 // Sync implements configs.Log.
 func (l configLog) Sync(ctx context.Context) error { return l.SyncRead(ctx) }
