@@ -226,6 +226,7 @@ func (p *puller) settleClashes(ctx context.Context) error {
 	if err := c.readLeftOut(answer, next.Position.ID); err != nil {
 		return err
 	}
+	p.openRolls(ctx, c)
 	if answer.Namespaces != nil {
 		next.Namespaces = namespaceIDs(*answer.Namespaces)
 		next.Position.Namespaces = answer.Position.Namespaces

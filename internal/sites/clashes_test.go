@@ -128,6 +128,23 @@ func TestClashEndsWithoutConfirmation(t *testing.T) {
 	}
 }
 
+func TestEndedClashBringsGrayPercentage(t *testing.T) {
+	inNetwork(t, func(_ *testing.T, n *network) {
+		east := n.start("east")
+		west := n.start("west", following("east"))
+		west.write("db=west")
+		east.write("db=east")
+		_, err := east.store.WriteOne(context.Background(), catalog.Change{Key: keyOf("db"), Content: "gray", Gray: &catalog.Rule{Percent: 10}}, catalog.Author{})
+		east.must(err)
+		settle()
+		west.write("db=")
+		settle()
+		here := west.store.Peek(keyOf("db"))
+		west.want("a copy with its gray release", here.Followed && here.Current != nil && len(here.Gray) == 1, "true")
+		west.wantDifferences(west.plan())
+	})
+}
+
 func TestHarmlessNamesakes(t *testing.T) {
 	inNetwork(t, func(_ *testing.T, n *network) {
 		east := n.start("east")
