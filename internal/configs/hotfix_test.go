@@ -324,6 +324,17 @@ func TestDeletedNamespaceEndsItsBases(t *testing.T) {
 	}
 }
 
+func TestHotfixOutlivesItsNamespace(t *testing.T) {
+	for _, last := range []string{"apply:a=1", "import:X:a=1", "dev>prod"} {
+		m := newTeam(t, "o.properties", configs.Options{})
+		m.run("dev:a=1 dev>prod apply:a=1 export:X prod:a=99")
+		if err := m.store.EndBases(t.Context(), "prod"); err != nil {
+			t.Fatal(err)
+		}
+		m.hotfixOf(m.do(last))
+	}
+}
+
 func TestExportCountsOnlyWhereItCameFrom(t *testing.T) {
 	m := newTeam(t, "o.properties", configs.Options{})
 	m.run("prod:a=1 export:X prod:a=99")

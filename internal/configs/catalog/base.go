@@ -278,7 +278,8 @@ func (c *Config) drop(isDropped func(*Version) bool) {
 const EndBasesName = "config/end-bases"
 
 // EndBases is the command that forgets the bases of a deleted namespace, and those of copies from and to it. Its deleted
-// configurations would otherwise stop the first apply to a new namespace of that name.
+// configurations would otherwise stop the first apply to a new namespace of that name. A configuration that still exists
+// keeps its bases, because Nacos's routes delete only the entry in the list of namespaces.
 type EndBases struct {
 	Namespace string `json:"namespace"`
 }
@@ -294,11 +295,17 @@ func (c *Catalog) EndBases(e *EndBases) {
 	c.mu.RUnlock()
 	namespace := cmp.Or(e.Namespace, DefaultNamespace)
 	prefix := strings.TrimSuffix(string(copyOrigin(Key{Namespace: namespace})), "/")
-	isEnded := func(b Base) bool { return strings.HasPrefix(string(b.Origin), prefix) }
+	stays := map[Origin]bool{}
+	for _, config := range configs {
+		if config.Key.Namespace == namespace && config.Exists() {
+			stays[copyOrigin(config.Key)] = true
+		}
+	}
+	isEnded := func(b Base) bool { return strings.HasPrefix(string(b.Origin), prefix) && !stays[b.Origin] }
 	for _, config := range configs {
 		b := config.bases()
 		switch {
-		case config.Key.Namespace == namespace:
+		case config.Key.Namespace == namespace && !config.Exists():
 			b.List, b.Ended = nil, config.last
 		case slices.ContainsFunc(b.List, isEnded):
 			b.List = slices.DeleteFunc(slices.Clone(b.List), isEnded)
