@@ -38,6 +38,9 @@ var logCommands = command.Table[Command]{
 	{Name: "auth/record", Type: &Record{}},
 	{Name: "auth/narrow-token", Type: &NarrowToken{}},
 	{Name: "auth/grant-access", Type: &GrantAccess{}},
+	{Name: "auth/add-permission" + secretSuffix, Type: &AddPermission{}},
+	{Name: "auth/define-role" + secretSuffix, Type: &DefineRole{}},
+	{Name: "auth/add-token" + secretSuffix, Type: &AddToken{}},
 }
 
 // CommandNames returns the names of all commands that [DecodeChange] knows.
@@ -68,6 +71,9 @@ func EncodeChange(c Change) ([]byte, error) {
 	name := logCommands.NameOf(c.Command)
 	if name == "" {
 		return nil, fmt.Errorf("encode change: %T is not a command", c.Command)
+	}
+	if grantsSecret(c.Command) {
+		name += secretSuffix
 	}
 	body, err := json.Marshal(c.Command)
 	if err != nil {

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -76,7 +77,7 @@ func (a *Accounts) GrantAccess(ctx context.Context, cause command.Cause, user, p
 		return "", nil, &Error{Reason: Invalid, Field: "grant", Text: "name at least one permission, such as r on public:*:*"}
 	}
 	for _, g := range grants {
-		if err := checkText("resource", g.Resource, maxPattern); err != nil {
+		if err := cmp.Or(checkText("resource", g.Resource, maxPattern), a.checkSecret("", g.Resource)); err != nil {
 			return "", nil, err
 		}
 	}

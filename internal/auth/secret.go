@@ -31,9 +31,32 @@ type Sealing interface {
 // UseSealing connects the accounts to the sealed values. Call it before the accounts are used.
 func (a *Accounts) UseSealing(s Sealing) { a.sealing = s }
 
-// checkSecret returns an error if a resource is of [KindSecret], and cannot be granted. role is empty for a token.
+func isSecret(resource string) bool {
+	p, _ := parsePattern(resource)
+	return p.kinds == 1<<KindSecret
+}
+
+// secretSuffix ends the name of a command for which [grantsSecret] is true. v1.4 refuses such a permission when it applies
+// the command, so under the plain name, all later releases refuse it too.
+const secretSuffix = "-2"
+
+// grantsSecret reports whether c is a command of v1.4 that adds a permission of [KindSecret].
+func grantsSecret(c Command) bool {
+	switch c := c.(type) {
+	case *AddPermission:
+		return isSecret(c.Resource)
+	case *DefineRole:
+		return isSecret(c.Resource)
+	case *AddToken:
+		return slices.ContainsFunc(c.Grants, func(g Grant) bool { return isSecret(g.Resource) })
+	}
+	return false
+}
+
+// checkSecret returns an error if a resource is of [KindSecret], and cannot be granted. role is empty for a token,
+// and for the own role of a user.
 func (a *Accounts) checkSecret(role, resource string) error {
-	if p, _ := parsePattern(resource); p.kinds != 1<<KindSecret { // the command refuses an invalid resource
+	if !isSecret(resource) { // the command refuses an invalid resource
 		return nil
 	}
 	if role == AnonymousRole {

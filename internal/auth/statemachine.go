@@ -28,6 +28,9 @@ func (m StateMachine) Apply(data []byte, _ uint64, _ int64) command.Result {
 	if err != nil {
 		return command.Result{Err: err, Unreadable: true}
 	}
+	if grantsSecret(change.Command) && command.Name(data) == logCommands.NameOf(change.Command) {
+		return command.Result{Err: refuse(Invalid, "v1.4 has proposed a permission for sealed values, which it does not know")}
+	}
 	if key, ok := change.Command.(*AddAccessKey); ok {
 		key.created = change.At.Wall
 	}
