@@ -12,6 +12,8 @@ type Answer struct {
 	// Version is nil if the client gets no content. Its sealed values are opened. [catalog.Version.Encoded] lets all readers
 	// share one encoded answer.
 	Version *catalog.Version
+	// StoredMD5 is the MD5 of Version before it was opened, by which reports know it.
+	StoredMD5 catalog.MD5
 	// Type is the type of the normal version, which gray versions borrow. It is empty if there
 	// is no normal version.
 	Type string
@@ -46,7 +48,7 @@ func (s *Store) Read(ctx context.Context, key catalog.Key, client *catalog.Clien
 	}
 	s.noteFetch(c, v, client)
 	s.noteRead(c, client)
-	answer := Answer{Version: opened}
+	answer := Answer{Version: opened, StoredMD5: v.MD5}
 	if c.Current != nil {
 		answer.Type = c.Current.Attributes().Type
 	}
