@@ -25,6 +25,9 @@ func (f *file) withCopy(content []byte, check func(path string) error) error {
 		return err
 	}
 	defer os.RemoveAll(root)
+	if root, err = filepath.Abs(root); err != nil { // the loop below ends only at a clean path, and TMPDIR may be ./tmp
+		return err
+	}
 	path := filepath.Join(root, strings.TrimPrefix(f.target, filepath.VolumeName(f.target)))
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err

@@ -84,6 +84,16 @@ func TestFailedCheckKeepsTheFile(t *testing.T) {
 	}
 }
 
+func TestCopyInAFolderWhoseNameIsNotClean(t *testing.T) {
+	dir, temporary := t.TempDir(), t.TempDir()
+	f := openFile(t, dir, `grep -q good {}`, "")
+	f.process.Environ = append(f.process.Environ, "TMPDIR="+temporary+"/.")
+	install(t, f, "good", "")
+	if left, err := os.ReadDir(temporary); err != nil || len(left) > 0 {
+		t.Errorf("the temporary folder has %v, %v", left, err)
+	}
+}
+
 func TestSameContentIsNotReloaded(t *testing.T) {
 	dir := t.TempDir()
 	must(t, os.WriteFile(filepath.Join(dir, fileName), []byte("a"), 0o600))
