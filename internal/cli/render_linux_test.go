@@ -168,6 +168,7 @@ func TestRenderOnce(t *testing.T) {
 		{`{{instances "orders" "v=3"}}`, exitFailed, `write {{if count "orders" "v=3"}}`},
 		{`{{instances "G/orders"}}`, exitFailed, `write "G@@orders"`},
 		{`{{instances "orders" "version"}}`, exitFailed, "is not a filter"},
+		{`{{count "orders" "@namspace=x"}}`, exitFailed, "is an unknown filter"},
 		{`{{services "none*"}}`, exitFailed, "no service has a matching instance"},
 		{`{{services "*@@orders"}}`, exitFailed, "the group cannot have a *"},
 		{`{{hosts "none"}}`, exitFailed, "service none has no available instance\n"},
@@ -471,7 +472,7 @@ func TestHangingReloadFailsADrain(t *testing.T) {
 	p := w.startProxy(1, ordersList)
 	p.awaitLoaded("81 82 ")
 	w.write("1/hangs", "")
-	w.run("drain --wait 1ms 127.0.0.1:81", exitFailed, "has not confirmed the new list", p.path(), "--accept 'stale-proxy ")
+	w.run("drain --wait 1ms 127.0.0.1:81", exitFailed, "has not confirmed the new list", "slow or failing", p.path(), "--accept 'stale-proxy ")
 	w.await("drain --wait 1ms 127.0.0.1:81", "has refused the new list")
 	w.remove("1/hangs")
 	w.await("why orders", "acknowledged")

@@ -41,6 +41,8 @@ func (v *view) parseService(name string, filters []string) (key rollcall.Service
 		switch {
 		case !strings.Contains(filter, "="):
 			return key, nil, fmt.Errorf("%q is not a filter such as version=2", filter)
+		case !isNamespace && strings.HasPrefix(filter, "@") && !strings.HasPrefix(filter, "@cluster="):
+			return key, nil, fmt.Errorf("%q is an unknown filter; those with @ are @cluster=NAME and @namespace=ID", filter)
 		case !isNamespace:
 			others = append(others, filter)
 		case namespace == "" || key.Namespace != "" || strings.Contains(namespace, "*"):

@@ -172,8 +172,8 @@ func ProxyObjections(refusals []ProxyRefusal) (found []confirm.Objection) {
 		if r.IsSilent {
 			why = phrase.New("proxy-silent",
 				"`rollcall render` has not confirmed the new list for %{file}.256q at %{address}.100s, so that proxy may still call port %{port}d of %{ip}.100s. "+
-					"Its check or its reload may hang",
-				"{address} 上的 rollcall render 尚未确认 {file} 的新列表，该代理可能仍会调用 {ip} 的 {port} 端口。它的检查或重新加载可能已卡住。",
+					"Its check or its reload is slow or failing; see its log",
+				"{address} 上的 rollcall render 尚未确认 {file} 的新列表，该代理可能仍会调用 {ip} 的 {port} 端口。它的检查或重新加载很慢或正在失败，请查看其日志。",
 				r.File, r.Address, r.Instance.Port, r.Instance.IP)
 		}
 		found = append(found, confirm.Objection{Kind: confirm.StaleProxy, Subject: r.Address + ":" + r.File, Why: why})
