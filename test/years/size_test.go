@@ -23,10 +23,10 @@ type sizes struct {
 }
 
 // The fingerprints of revoked credentials and their owners are meant to grow, so that no backup brings one back. Package auth
-// keeps the last 10,000, which is more than ten years of this test revoke.
+// keeps the last 10,000, which is more than ten years of this test revoke. The same holds for the last 100,000 deletions.
 var (
-	revokedList  = regexp.MustCompile(`"(revoked|formerOwners)":\[[^]]*]`)
-	revokedField = regexp.MustCompile(`^auth\.(Directory\.revoked|document\.Revoked|records\.FormerOwners)$`)
+	revokedList  = regexp.MustCompile(`"(revoked|formerOwners|deleted)":(\[[^]]*]|"[^"]*")`)
+	revokedField = regexp.MustCompile(`^auth\.(Directory\.revoked|document\.Revoked|records\.FormerOwners)$|^catalog\.state\.deleted$`)
 )
 
 func newSizes() sizes { return sizes{stored: map[string]int{}, reachable: map[string]int{}} }
