@@ -23,18 +23,7 @@ const (
 // Each application runs twice: without credentials, and with a left-over password.
 func TestTurningLoginsOn(t *testing.T) {
 	all := needed(t, "go-v1", "go-v2", "node-2.6", "python-1.0", "python-3.2", "java-1.4", "java-2.5")
-	if testing.Short() {
-		t.Skip("make compat runs it: it takes minutes")
-	}
-	tooltest.Path(t, "openssl")
-	tooltest.Path(t, "age-keygen")
-	inOwnNetwork(t, func() prepared {
-		programs := prepare(t, all)
-		programs.Commands[previousCommand] = []string{processtest.BuildPrevious(t)}
-		programs.Commands[springProgram] = springCommand(t)
-		programs.Commands[dubboProgram] = dubboCommand(t)
-		return programs
-	}, func(programs prepared) {
+	withPreviousRelease(t, all, func(programs prepared) {
 		f := newFleet(t, programs)
 		kinds := f.applicationKinds(all)
 		for _, kind := range kinds {
@@ -79,6 +68,22 @@ func TestTurningLoginsOn(t *testing.T) {
 	})
 }
 
+// withPreviousRelease calls run in a network namespace, with the previous release, drivers, Spring Cloud and Dubbo.
+func withPreviousRelease(t *testing.T, all []*driver, run func(prepared)) {
+	if testing.Short() {
+		t.Skip("make compat runs it: it takes minutes")
+	}
+	tooltest.Path(t, "openssl")
+	tooltest.Path(t, "age-keygen")
+	inOwnNetwork(t, func() prepared {
+		programs := prepare(t, all)
+		programs.Commands[previousCommand] = []string{processtest.BuildPrevious(t)}
+		programs.Commands[springProgram] = springCommand(t)
+		programs.Commands[dubboProgram] = dubboCommand(t)
+		return programs
+	}, run)
+}
+
 // fleet is a cluster with TLS in a network namespace of the test, and its applications.
 type fleet struct {
 	*production
@@ -91,7 +96,8 @@ type fleet struct {
 	version  int // of the configuration that all applications read
 }
 
-func newFleet(t *testing.T, programs prepared) *fleet {
+// newFleet starts three members of the previous release. env has further settings.
+func newFleet(t *testing.T, programs prepared, env ...string) *fleet {
 	t.Helper()
 	f := &fleet{production: newOperator(t, programs.Binary), t: t, programs: programs}
 	// Dubbo does not register a loopback address.
@@ -103,7 +109,7 @@ func newFleet(t *testing.T, programs prepared) *fleet {
 			"--join", "10.0.0.1:7848,10.0.0.2:7848,10.0.0.3:7848", "--bootstrap-expect", "3", "--cluster-secret-file", f.path("secrets/cluster-secret"),
 			"--tls-cert", f.path("secrets/cert.pem"), "--tls-key", f.path("secrets/key.pem"), "--tls-mode", "both")
 		member.Binary = programs.Commands[previousCommand][0]
-		member.Env = []string{"ROLLCALL_AUTH=off"}
+		member.Env = append([]string{"ROLLCALL_AUTH=off"}, env...)
 		member.Start()
 		f.members = append(f.members, member)
 		f.servers = append(f.servers, ip+":8848")
