@@ -65,6 +65,6 @@ func (f *fleet) newFollower(site string) *fleet {
 	operator := *f.production
 	operator.servers = []string{address}
 	operator.exports = "export ROLLCALL_CA_FILE=secrets/cert.pem ROLLCALL_SERVER=https://" + address + "\n"
-	operator.await(f.t, "rollcall config get -n prod "+fleetConfig, "greeting")
+	operator.await(f.t, "rollcall config get -n prod "+configGroup+"/"+fleetConfig, "greeting")
 	return &fleet{production: &operator, t: f.t, programs: f.programs, members: []*processtest.Process{server}}
 }
