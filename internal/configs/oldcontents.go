@@ -49,20 +49,14 @@ func (s *Store) EraseOldContents(ctx context.Context, namespace string, author c
 	if err := s.CheckHold(); err != nil { // the restore that ends a hold would bring the contents back
 		return err
 	}
-	for i, c := range deleted {
+	for _, c := range deleted {
 		e := catalog.Erase{Author: author, Key: c.Key}
 		for _, v := range c.Versions {
 			if v.HasContent() {
 				e.Versions = append(e.Versions, v.Number)
 			}
 		}
-		var err error
-		if i < len(deleted)-1 {
-			err = s.RepeatErasure(ctx, e)
-		} else {
-			_, err = s.Erase(ctx, e) // it waits for the files
-		}
-		if err != nil {
+		if err := s.RepeatErasure(ctx, e); err != nil {
 			return err
 		}
 	}
