@@ -103,7 +103,8 @@ func (c *Consent) ask(open []confirm.Objection) error {
 	if err != nil {
 		return err
 	}
-	if answer = strings.ToLower(strings.TrimSpace(answer)); answer != "y" && answer != "yes" {
+	answer = strings.ToLower(strings.TrimSpace(answer))
+	if answer != "y" && answer != "yes" {
 		return &ObjectedError{Objections: open}
 	}
 	for _, o := range open {

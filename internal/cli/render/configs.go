@@ -91,7 +91,8 @@ func (v *view) version(name string) (c *config, version configs.Config, err erro
 	if key.Namespace, err = v.namespaceID(v.ctx, key.Namespace); err != nil {
 		return nil, version, err
 	}
-	if c = v.configs[key]; c == nil {
+	c = v.configs[key]
+	if c == nil {
 		if c, err = v.follow(v.ctx, key, name); err != nil {
 			return nil, version, err
 		}

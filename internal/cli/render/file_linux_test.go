@@ -93,7 +93,8 @@ func TestAccessListIsKept(t *testing.T) {
 			install(t, f, content, wantErr)
 			got := make([]byte, 256)
 			n, _ := unix.Getxattr(f.path, access, got)
-			if got = got[:max(n, 0)]; !bytes.Equal(got, want) {
+			got = got[:max(n, 0)]
+			if !bytes.Equal(got, want) {
 				t.Errorf("after %s: got the list %x, want %x", content, got, want)
 			}
 		}

@@ -45,7 +45,8 @@ func (v *Version) Opening(ring *sealed.Ring) *Opening {
 	}
 	o.first.Do(func() {
 		var content string
-		if content, o.Names, o.Err = o.ring.Open(v.Content); o.Err == nil {
+		content, o.Names, o.Err = o.ring.Open(v.Content)
+		if o.Err == nil {
 			o.MD5 = Sum(content)
 			o.keep(content)
 		}

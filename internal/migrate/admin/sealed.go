@@ -46,7 +46,8 @@ func (s *Server) readVersion(ctx context.Context, key Key, stored *opsv1.ConfigV
 		content.WriteString(value.Text)
 		rest = after
 	}
-	if v.Content = content.String() + rest; v.Content != opened.Content {
+	v.Content = content.String() + rest
+	if v.Content != opened.Content {
 		return Version{}, refuse("%s has sealed further values of the configuration just now; run the command again", s.Name)
 	}
 	return v, nil

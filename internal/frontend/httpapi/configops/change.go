@@ -155,7 +155,8 @@ func (a *API) explain(x *httpd.Exchange, err error) error {
 	r.Body.Config = &opsv1.ConfigProblem{Key: new(opsv1.ConfigKey(key))}
 	var mistake error
 	if invalid, ok := errors.AsType[*configs.InvalidChange](err); ok {
-		if mistake = invalid.Syntax; mistake == nil {
+		mistake = invalid.Syntax
+		if mistake == nil {
 			return r
 		}
 	} else if objected, ok := errors.AsType[*configs.ObjectedError](err); ok && objected.Syntax != nil {
