@@ -38,6 +38,7 @@ type issued struct {
 	Name        string // for people
 	id          string // token:NAME, or the ID of a key
 	useKey      string // see [MachineToken.UseKey]
+	created     int64  // in milliseconds, or 0 if it is unknown
 	creator     string // empty if it is unknown
 	user        string // of a key
 	fingerprint string
@@ -63,12 +64,15 @@ func (doc *document) validIssued(now time.Time) (all []issued) {
 	for _, t := range doc.Tokens {
 		if !t.expired(now) {
 			id := machineIdentity + t.Name
-			all = append(all, issued{Name: id, id: id, useKey: t.UseKey(), creator: t.Creator, fingerprint: t.fingerprint(), drop: &DropToken{Name: t.Name}})
+			all = append(all, issued{
+				Name: id, id: id, useKey: t.UseKey(), created: t.Created, creator: t.Creator, fingerprint: t.fingerprint(), drop: &DropToken{Name: t.Name},
+			})
 		}
 	}
 	for _, k := range doc.AccessKeys {
 		all = append(all, issued{
-			Name: k.ID + " (" + k.User + ")", id: k.ID, useKey: k.ID, creator: k.Creator, user: k.User, fingerprint: k.fingerprint(), drop: &DropAccessKey{ID: k.ID},
+			Name: k.ID + " (" + k.User + ")", id: k.ID, useKey: k.ID, created: k.created, creator: k.Creator, user: k.User,
+			fingerprint: k.fingerprint(), drop: &DropAccessKey{ID: k.ID},
 		})
 	}
 	return all

@@ -177,7 +177,7 @@ func TestOutdatedForecastIsRefused(t *testing.T) {
 	foresee := func(fate Fate) Forecast {
 		f, err := o.Foresee(t.Context(), &RemoveUser{Name: "bob"}, fate, idle{})
 		o.must(err)
-		return f
+		return f.WithUses(t.Context(), idle{})
 	}
 	o.token("bob", "first", "*")
 	plan := foresee("").Plan

@@ -27,6 +27,24 @@ type Forecast struct {
 	Losers []string
 	// Plan identifies what the forecast says; see package confirm.
 	Plan string
+
+	// credentials are those whose uses [Forecast.WithUses] adds, and fate says what becomes of them.
+	credentials []issued
+	fate        Fate
+}
+
+// WithUses adds the running clients of the tokens and access keys in f. That waits for all members, and its cautions stop
+// no request. So call it after the change, unless the plan is needed before: a member that hangs must not delay a revocation.
+func (f Forecast) WithUses(ctx context.Context, clients Clients) Forecast {
+	if len(f.credentials) == 0 {
+		return f
+	}
+	cautions, notes := describeUses(ctx, f.credentials, clients)
+	f.Plan = confirm.PlanOf(f.Plan, acceptances(cautions))
+	if f.fate == FateDelete {
+		f.Cautions, f.Notes = cautions, slices.Concat(f.Notes, notes)
+	}
+	return f
 }
 
 // seal sets the plan. The texts have only the first names of a list, so facts must have the others.
@@ -72,7 +90,7 @@ type Clients interface {
 }
 
 // Foresee returns the forecast for [RemoveUser], [LeaveRole], [AddRole], [DropRole], [DropPermission], [DropAccessKey] or
-// [DropToken]. fate is for a user who leaves.
+// [DropToken]. fate is for a user who leaves. The forecast is complete after [Forecast.WithUses].
 func (a *Accounts) Foresee(ctx context.Context, c Command, fate Fate, clients Clients) (f Forecast, err error) {
 	if err := fate.check(); err != nil {
 		return f, err
@@ -87,7 +105,7 @@ func (a *Accounts) Foresee(ctx context.Context, c Command, fate Fate, clients Cl
 		if err != nil {
 			return f, err
 		}
-		return a.foreseeIssued(ctx, a.foreseeDeletion(doc, name), name, fate, clients), nil
+		return a.foreseeIssued(a.foreseeDeletion(doc, name), name, fate), nil
 	case *LeaveRole:
 		if c.Role != AdminRole {
 			name, err := UserName(c.User)
@@ -97,7 +115,7 @@ func (a *Accounts) Foresee(ctx context.Context, c Command, fate Fate, clients Cl
 		if err != nil {
 			return f, err
 		}
-		return a.foreseeIssued(ctx, a.foreseeLeaving(doc, c.Role, name), name, fate, clients), nil
+		return a.foreseeIssued(a.foreseeLeaving(doc, c.Role, name), name, fate), nil
 	case *AddRole:
 		return a.foreseeRole(doc, c), nil
 	case *DropRole:
@@ -105,9 +123,9 @@ func (a *Accounts) Foresee(ctx context.Context, c Command, fate Fate, clients Cl
 	case *DropPermission:
 		return a.foreseeNarrowing(ctx, doc, c.Permission, clients)
 	}
-	dropped := slices.DeleteFunc(doc.validIssued(a.now()), func(i issued) bool { return !reflect.DeepEqual(i.drop, c) })
-	f.Cautions, f.Notes = describeUses(ctx, dropped, clients)
-	return f.seal(acceptances(f.Cautions)), nil
+	f.credentials = slices.DeleteFunc(doc.validIssued(a.now()), func(i issued) bool { return !reflect.DeepEqual(i.drop, c) })
+	f.fate = FateDelete
+	return f.seal(), nil
 }
 
 // foreseeNarrowing returns the forecast for the deletion of a permission, or of its role if p has no resource.
@@ -137,9 +155,6 @@ func (a *Accounts) foreseeNarrowing(ctx context.Context, doc *document, p Permis
 
 // describeUses returns the cautions and the notes for the deletion of credentials.
 func describeUses(ctx context.Context, dropped []issued, clients Clients) (cautions []confirm.Objection, notes []phrase.Phrase) {
-	if len(dropped) == 0 {
-		return nil, nil
-	}
 	var keys []string
 	for _, c := range dropped {
 		keys = append(keys, c.useKey)
@@ -151,13 +166,17 @@ func describeUses(ctx context.Context, dropped []issued, clients Clients) (cauti
 	}
 	for _, c := range dropped {
 		use := uses.ByKey[c.useKey]
+		doubts := objectToDoubts(use.Notices)
+		if c.created >= uses.KnownSince { // the members have seen all its uses, but cannot tell once it is deleted
+			doubts = slices.DeleteFunc(doubts, func(o confirm.Objection) bool { return o.Subject == recentStart })
+		}
 		switch {
 		case use.State == opsv1.KeyInUse:
 			cautions = append(cautions, confirm.Objection{Kind: confirm.CredentialInUse, Subject: c.id, Why: phrase.New("credential-in-use",
 				"%{name}s is in use by these clients (%{n}d), which will be refused until they restart with other credentials: %{names}s",
 				"以下 {n} 个客户端正在使用 {name}，删除后它们会被拒绝，直到换用其他凭据并重启：{names}", c.id, use.Total, ListNames(nameClients(use.Clients)))})
-		case use.State != opsv1.KeyUnused:
-			cautions = append(cautions, objectToDoubts(use.Notices)...)
+		case len(doubts) > 0:
+			cautions = append(cautions, doubts...)
 		case use.Last != 0:
 			notes = append(notes, phrase.New("credential-last-used", "%{name}s was last used at %{moment}s", "{name} 最近一次使用是在 {moment}。",
 				c.id, time.UnixMilli(use.Last).UTC().Format(time.RFC3339)))
@@ -178,6 +197,9 @@ func nameClients(clients []opsv1.KeyClient) (names []string) {
 	return names
 }
 
+// recentStart is the subject of the doubt whether all clients have called since a member started.
+const recentStart = "recent-start"
+
 // objectToDoubts returns an objection for each warning that some clients are unknown.
 func objectToDoubts(notices []opsv1.Notice) (found []confirm.Objection) {
 	for _, n := range notices {
@@ -192,7 +214,7 @@ func objectToDoubts(notices []opsv1.Notice) (found []confirm.Objection) {
 		case code.Values["site"] != "":
 			subject = "site:" + code.Values["site"]
 		case code.Code == "key-uses-young":
-			subject = "recent-start"
+			subject = recentStart
 		}
 		found = append(found, confirm.Objection{Kind: confirm.UnknownClients, Subject: subject, Why: phraseOf(n)})
 	}
@@ -251,18 +273,17 @@ func (a *Accounts) foreseeLeaving(doc *document, role, user string) (f Forecast)
 }
 
 // foreseeIssued adds the credentials that a leaving user may know to f. The plan is the same for each fate.
-func (a *Accounts) foreseeIssued(ctx context.Context, f Forecast, user string, fate Fate, clients Clients) Forecast {
+func (a *Accounts) foreseeIssued(f Forecast, user string, fate Fate) Forecast {
 	known, unknown := a.issuedBy(a.document(), user, a.now())
 	if len(unknown) > 0 {
 		f.Warnings = append(f.Warnings, unknownStay(user, unknown))
 	}
 	found := objectToIssued(user, known)
-	cautions, _ := describeUses(ctx, known, clients)
-	f = f.seal(f.Plan, acceptances(found), acceptances(cautions))
+	f = f.seal(f.Plan, acceptances(found))
+	f.credentials, f.fate = known, fate
 	switch fate {
 	case FateKeep:
 	case FateDelete:
-		f.Cautions = cautions
 		for part := range slices.Chunk(known, maxListed) {
 			f.Warnings = append(f.Warnings, phrase.New("created-go", "these tokens and access keys will be deleted, and cannot be created again: %{names}s",
 				"以下令牌和访问密钥将被删除，且无法重新创建：{names}", listIssued(part)))

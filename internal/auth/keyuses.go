@@ -120,13 +120,14 @@ func (c Caller) NoteKeyRequest(client KeyClient) {
 	}
 }
 
-// recordOf returns the record of a key. A new record replaces those of deleted keys. The caller holds keyUses.mu.
+// recordOf returns the record of a key. A new record replaces those of deleted keys, once their clients are too old for the
+// answer to the deletion. The caller holds keyUses.mu.
 func (a *Authorizer) recordOf(key string) *keyRecord {
 	records := a.keyUses.byKey
 	if records[key] == nil {
-		maps.DeleteFunc(records, func(id string, _ *keyRecord) bool {
+		maps.DeleteFunc(records, func(id string, r *keyRecord) bool {
 			_, exists := a.guard.dir.createdAt(id)
-			return !exists
+			return !exists && a.guard.now().Sub(r.last).Abs() >= requestInUse
 		})
 		records[key] = &keyRecord{clients: map[KeyClient]*time.Time{}}
 	}

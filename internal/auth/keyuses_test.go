@@ -45,6 +45,9 @@ func TestKeyUses(t *testing.T) {
 	expect("a client after many stopped ones", r.time, 1)
 
 	apply(t, r.dir, &DropAccessKey{ID: "old"})
+	signer("other").NoteKeyUse()
+	expect("a key that was just deleted", r.time, 1)
+	r.time = r.time.Add(requestInUse)
 	signer("new").NoteKeyUse()
 	expect("a deleted key", time.Time{}, 0)
 }

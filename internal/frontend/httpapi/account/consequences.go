@@ -30,6 +30,7 @@ func (a *API) consequences(x *httpd.Exchange) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	forecast = forecast.WithUses(x.Context(), runningClients{a})
 	return opswire.WithObjections(a.clients.Consequences(x.Context(), forecast), forecast), nil
 }
 
@@ -56,6 +57,10 @@ func (a *API) review(x *httpd.Exchange, change auth.Command, carry func(confirm.
 	if err != nil {
 		return nil, err
 	}
+	asksFirst := terms.IsDryRun || terms.IfPlan != ""
+	if asksFirst {
+		forecast = forecast.WithUses(x.Context(), runningClients{a})
+	}
 	refusal := forecast.Check(terms.IfPlan, terms.Accepted)
 	if terms.IsDryRun || refusal != nil {
 		if err := a.accounts.Try(change); err != nil { // nobody is asked about a change that fails anyway
@@ -70,12 +75,18 @@ func (a *API) review(x *httpd.Exchange, change auth.Command, carry func(confirm.
 		return nil, refusal
 	}
 	answer, err := carry(terms.Accepted)
+	if err != nil {
+		return nil, err
+	}
+	if !asksFirst {
+		forecast = forecast.WithUses(x.Context(), runningClients{a})
+	}
 	answer.Notices = slices.Concat(opswire.Warnings(opswire.Objections(forecast.Cautions)), answer.Notices)
 	switch change.(type) {
 	case *auth.DropAccessKey, *auth.DropToken: // what is known about their use
 		answer.Notices = append(answer.Notices, a.clients.Consequences(x.Context(), forecast).Notices...)
 	}
-	return answer, err
+	return answer, nil
 }
 
 // revocation answers GET /rollcall/v1/revocation. Parameters: user; or role and user; or role, action and resource.

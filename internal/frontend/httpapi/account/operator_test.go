@@ -1,6 +1,7 @@
 package account
 
 import (
+	"context"
 	"net/http"
 	"reflect"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/auth"
 	"github.com/rollcall-registry/rollcall/internal/auth/authtest"
 )
 
@@ -130,4 +132,33 @@ func TestKeysAndCertificates(t *testing.T) {
 
 	r.operate("POST /signing-keys").want(200)
 	wantEqual(t, len(decode[opsv1.SigningKeys](r.operate("GET /signing-keys")).SigningKeys), 2)
+}
+
+// askedClients calls asked for each question about uses.
+type askedClients struct {
+	noClients
+	asked func()
+}
+
+func (c askedClients) Uses(ctx context.Context, keys []string) (auth.Uses, error) {
+	c.asked()
+	return c.noClients.Uses(ctx, keys)
+}
+
+func TestRevocationWaitsForNoMember(t *testing.T) {
+	for _, request := range []string{
+		"DELETE /rollcall/v1/tokens/ci", "DELETE /rollcall/v1/access-keys/KEY", "DELETE /rollcall/v1/users/alice?credentials=delete",
+		"DELETE /rollcall/v1/roles?role=ROLE_ADMIN&user=alice&credentials=delete",
+	} {
+		r := newRig(t)
+		r.must(r.accounts.Apply(&auth.AddRole{Role: auth.AdminRole, User: "alice"}))
+		r.ask(r.alice, "POST /rollcall/v1/tokens?name=ci&grant=r+*").want(200)
+		key := decode[opsv1.AccessKey](r.ask(r.alice, "POST /rollcall/v1/access-keys?user=nacos"))
+		var valid []int // at each question
+		r.clients = askedClients{asked: func() { valid = append(valid, len(r.accounts.MachineTokens())+len(r.accounts.AccessKeys())) }}
+		r.ask(r.admin, strings.Replace(request, "KEY", key.ID, 1)).want(200)
+		if len(valid) != 1 || valid[0] == 2 {
+			t.Errorf("%s: the members were asked while %v credentials were valid, want one question after the deletion", request, valid)
+		}
+	}
 }
