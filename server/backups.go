@@ -61,7 +61,11 @@ func (s *Server) newBackups(c *cores) (*backups.Scheduler, error) {
 	})
 	c.keeper.ConfirmAlso(scheduler)
 	c.log.OnRestore(func(backup, saved consensus.BackupInfo) {
-		c.directory.ExpectRestore(restoreFacts(c.log, backup, saved, scheduler.InDoubt()))
+		facts := restoreFacts(c.log, backup, saved, scheduler.InDoubt())
+		for _, n := range c.core.Namespaces() {
+			facts.Namespaces = append(facts.Namespaces, n.ID)
+		}
+		c.directory.ExpectRestore(facts)
 	})
 	return scheduler, nil
 }

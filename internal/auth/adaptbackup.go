@@ -23,25 +23,45 @@ func (m StateMachine) AdaptBackup(section io.Reader) func(io.Writer) error {
 		if err != nil {
 			return err
 		}
-		current := m.Directory.document()
 		restore := m.Directory.expectedRestore()
-		if !m.Directory.Empty() && restore.keepsAccounts(backup.Origin, current.Origin) {
-			m.Directory.setAdaptations([]string{"the server has kept its present users, permissions, tokens and keys, because the backup is its own; " +
-				"to get those of the backup, restore it into an empty data directory"})
-			return current.write(w)
-		}
-		backup.Origin = restore.originAfter(backup.Origin, current.Origin)
-		notes := backup.keepKeysOfSite(m.site(), current.Signing)
 		next := NewDirectory()
-		next.replace(*backup.encodedLike(current), nil)
 		accounts := NewAccounts(next, directLog{next}, time.Now)
-		credentials, _, err := accounts.carryOver(context.Background(), command.Cause{}, current)
+		notes, err := m.chooseAccounts(accounts, &backup, restore)
 		if err != nil {
 			return err
 		}
-		m.Directory.setAdaptations(append(notes, credentials...))
+		// The backup may lack any of the namespaces. The record of one that stays has no effect before its deletion.
+		if err := accounts.RetireNamespace(context.Background(), command.Cause{}, restore.Namespaces...); err != nil {
+			return err
+		}
+		m.Directory.setAdaptations(notes)
 		return next.Snapshot()(w)
 	}
+}
+
+// chooseAccounts fills next, which is empty, with the accounts that the server has after a restore.
+func (m StateMachine) chooseAccounts(next *Accounts, backup *document, restore Restore) (notes []string, err error) {
+	current := m.Directory.document()
+	keep := func(why string) ([]string, error) {
+		next.replace(*current, nil)
+		return []string{"the server has kept its present users, permissions, tokens and keys, because " + why +
+			"; to get those of the backup, restore it into an empty data directory"}, nil
+	}
+	if !m.Directory.Empty() && restore.keepsAccounts(backup.Origin, current.Origin) {
+		return keep("the backup is its own")
+	}
+	if restore.trustsRevocations(current.Origin) && (restore.Maker == restore.Server || current.knowsAUserOf(backup)) {
+		hadAdmin := backup.hasAdmin()
+		notes = backup.dropEnded(current)
+		if hadAdmin && !backup.hasAdmin() {
+			return keep("it has revoked the access of all administrators of the backup")
+		}
+	}
+	backup.Origin = restore.originAfter(backup.Origin, current.Origin)
+	notes = append(notes, backup.keepKeysOfSite(m.site(), current.Signing)...)
+	next.replace(*backup.encodedLike(current), nil)
+	credentials, _, err := next.carryOver(context.Background(), command.Cause{}, current)
+	return append(notes, credentials...), err
 }
 
 // keepKeysOfSite gives the backup of another site the signing keys own, or a new one if there are none. With shared keys,

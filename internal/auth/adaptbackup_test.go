@@ -3,6 +3,7 @@ package auth
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -130,5 +131,56 @@ func TestOnlyABackupNamesItsSite(t *testing.T) {
 	wantOK(t, "write", errors.Join(m.Backup()(&backup), m.Comparable()(&compared)))
 	if want := snapshot(t, r.dir); compared.String() != want || !strings.Contains(backup.String(), `"site":"east"`) {
 		t.Errorf("members compare\n%s\nand the backup is\n%s", &compared, &backup)
+	}
+}
+
+func TestTakenAccountsReviveNoAccess(t *testing.T) {
+	ctx, cause := t.Context(), command.Cause{}
+	ofPrimary := Restore{Server: "west", Maker: "east", Made: 1, Saved: 2}
+	permission := Permission{Role: "team", Resource: "prod:*:*", Action: "r"}
+	// newSite returns accounts with three administrators, who were created at a time.
+	newSite := func(created uint64) *Accounts {
+		dir := NewDirectory()
+		for _, name := range []string{"root", "carol", "dave"} {
+			apply(t, dir, &CreateUser{Name: name, Hash: quickHash(t, "a password"), Generation: created}, &AddRole{Role: AdminRole, User: name})
+		}
+		apply(t, dir, &AddRole{Role: "team", User: "dave"}, &AddPermission{Permission: permission}, &AddAccessKey{AccessKey{ID: "key", User: "carol"}})
+		return NewAccounts(dir, directLog{dir}, time.Now)
+	}
+	restore := func(a *Accounts, r Restore, backup string) string {
+		a.ExpectRestore(r)
+		loadSection(t, a.Directory, adapted(t, a.Directory, backup))
+		_, err := a.KeepRevoked(ctx, cause)
+		wantOK(t, "KeepRevoked", err)
+		return fmt.Sprint(a.Users(), a.document().usersOf(AdminRole), len(a.Permissions()))
+	}
+	const ended, whole = "[dave root] [root] 0", "[carol dave root] [carol dave root] 1"
+	east := newSite(1)
+	backup := snapshot(t, east.Directory)
+	wantOK(t, "revoke", errors.Join(east.DeleteUser(ctx, cause, "carol"), east.DropRole(ctx, cause, AdminRole, "dave")))
+	wantOK(t, "revoke", east.DropPermission(ctx, cause, permission))
+	for _, tt := range []struct {
+		name    string
+		inDoubt bool
+		backup  string
+		want    string
+	}{
+		{"the primary's backup", false, backup, ended},
+		{"on hold", true, backup, whole},
+		{"other people of the same names", false, snapshot(t, newSite(2).Directory), whole},
+	} {
+		dir := NewDirectory()
+		dir.Follow(east.Shared(), "root")
+		r := ofPrimary
+		r.InDoubt = tt.inDoubt
+		if got := restore(NewAccounts(dir, directLog{dir}, time.Now), r, tt.backup); got != tt.want {
+			t.Errorf("%s: got %s, want %s", tt.name, got, tt.want)
+		}
+	}
+
+	apply(t, east.Directory, &CreateUser{Name: "erin", Hash: quickHash(t, "a password")}, &AddRole{Role: AdminRole, User: "erin"})
+	wantOK(t, "delete the last administrator of the backup", east.DeleteUser(ctx, cause, "root"))
+	if got, want := restore(east, ofPrimary, backup), "[dave erin] [erin] 0"; got != want {
+		t.Errorf("without an administrator: got %s, want %s", got, want)
 	}
 }

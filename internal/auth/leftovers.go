@@ -86,11 +86,14 @@ func (a *Accounts) leftOversIn(doc *document, namespace string) []holding {
 	return slices.DeleteFunc(a.holdingsIn(doc, namespace), func(h holding) bool { return !isLeftOver[h.LeftOver] })
 }
 
-// RetireNamespace records which permissions name a namespace. Call it before the namespace is deleted, at a member that has caught up.
-func (a *Accounts) RetireNamespace(ctx context.Context, cause command.Cause, namespace string) error {
+// RetireNamespace records which permissions name the namespaces. Call it before they are deleted, at a member that has caught up.
+func (a *Accounts) RetireNamespace(ctx context.Context, cause command.Cause, namespaces ...string) error {
+	isRetired := setOf(namespaces)
 	var list []LeftOver
-	for _, h := range a.holdingsIn(a.document(), namespace) {
-		list = append(list, h.LeftOver)
+	for _, h := range a.document().holdings() {
+		if isRetired[h.Namespace] && (h.token == nil || !h.token.expired(a.now())) {
+			list = append(list, h.LeftOver)
+		}
 	}
 	for part := range slices.Chunk(slices.Compact(list), perRecord) {
 		if err := a.commit(ctx, cause, a.recording(&Record{records: records{LeftOvers: part}})); err != nil {

@@ -23,6 +23,8 @@ type Restore struct {
 	FirstMade  int64
 	// InDoubt is true if the present data may be the wrong one, because the backups have other changes.
 	InDoubt bool
+	// Namespaces has the IDs of the namespaces before the restore.
+	Namespaces []string
 }
 
 // origin says where accounts come from. It is zero until the first restore.
@@ -64,9 +66,15 @@ func (r Restore) isPast(backup, present origin) bool {
 	return cmp.Or(backup.Line, r.Maker) == cmp.Or(present.Line, r.Server) && (r.Maker == r.Server || r.Made <= present.Inherited)
 }
 
+// trustsRevocations reports whether the users and rights that the present accounts have lost must stay away. They need not
+// if the present accounts may be the wrong ones.
+func (r Restore) trustsRevocations(present origin) bool {
+	return r.Saved != 0 && !r.InDoubt && !slices.Contains(present.Undos, r.Made)
+}
+
 // keepsAccounts reports whether the present accounts stay.
 func (r Restore) keepsAccounts(backup, present origin) bool {
-	return r.isPast(backup, present) && !r.InDoubt && !slices.Contains(present.Undos, r.Made)
+	return r.isPast(backup, present) && r.trustsRevocations(present)
 }
 
 // originAfter returns the origin of a backup's accounts once they have replaced the present ones.

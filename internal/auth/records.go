@@ -18,7 +18,7 @@ type FormerOwner struct {
 	Owner       string `json:"owner"`
 }
 
-// LeftOver says that a permission or a token named a namespace when that was deleted. It lasts as long as they do.
+// LeftOver says that a permission or a token named a namespace when that was deleted, or replaced by a restore. It lasts as long as they do.
 type LeftOver struct {
 	Namespace   string `json:"namespace"`
 	Fingerprint string `json:"fingerprint"`

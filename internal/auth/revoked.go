@@ -155,7 +155,7 @@ func (a *Accounts) KeepRevoked(ctx context.Context, cause command.Cause) (notes 
 }
 
 // carryOver repeats the revocations of before in accounts that come from a backup. Users who were deleted since come
-// back with their passwords, because that is a reason to restore. It returns notes about credentials, which a second call
+// back with their passwords, unless [document.dropEnded] has removed them. It returns notes about credentials, which a second call
 // does not repeat, and notes about rights, which it does.
 func (a *Accounts) carryOver(ctx context.Context, cause command.Cause, before *document) (credentials, rights []string, err error) {
 	restored := a.document()

@@ -132,13 +132,29 @@ func TestRestoreRevivesNothingThatHasEnded(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.run("users", exitOK, "erin")
-	w.run("restore --yes @b", exitOK, `"carol" was deleted after the backup`)
+	w.run("restore --yes @b", exitOK, "were not restored", `user "carol"`, `role "ROLE_ADMIN" of user "dave"`)
+	w.run("users --user carol", exitFailed)
+	w.run("users --user dave", exitFailed)
 	w.run("restore --yes "+answer.Replaced, exitOK)
 	if got := w.run("users", exitOK, "dave"); strings.Contains(got.stdout, "erin") {
 		t.Errorf("the undo has kept the other server's users:\n%s", got.stdout)
 	}
 	w.run("restore --yes @b", exitOK)
 	wantEnded()
+}
+
+func TestRestoreLeavesThePermissionsOfANamespaceOver(t *testing.T) {
+	t.Parallel()
+	s := newImportTarget(t, "")
+	backup := filepath.Join(t.TempDir(), "backup")
+	s.want("backup "+backup, exitOK)
+	s.want("namespaces add stage", exitOK)
+	s.addUser("ann", "team")
+	s.want("permissions add team r stage:*:*", exitOK)
+	s.want("permissions add team r planned:*:*", exitOK)
+	s.want("restore --yes "+backup, exitOK)
+	s.want("namespaces add stage", exitFailed, "left-over-permission team r stage:")
+	s.want("namespaces add planned", exitOK)
 }
 
 func restoreObjections() []objectionCase {

@@ -39,10 +39,10 @@ backup, and changes nothing if the backup is damaged. Ephemeral instances stay r
 maintenance in the backup can take them out of traffic. The command names the addresses.
 
 If the backup is the server's own, the server keeps its present users, permissions, tokens and keys.
-It takes those of the backup, without the credentials that it has revoked, if the backup is another
-server's, if the server is on hold or in a conflict with its backups, or if you undo a restore that
-has replaced them. Erased contents stay erased. To get exactly the backup, start a server with an
-empty data directory and --restore.
+It takes those of the backup, without what it has deleted or revoked, if the backup is another
+server's. Deleted users return only if the server is on hold or in a conflict with its backups, or
+if you undo a restore that has replaced them. Erased contents stay erased. To get exactly the
+backup, start a server with an empty data directory and --restore.
 
 The command objects if the server already has persistent data. Switches and the initial administrator
 do not count as such data.
