@@ -154,6 +154,7 @@ func (p *puller) findClashes(ctx context.Context, r *record) error {
 		key := k.Key.Canonical()
 		here := s.deps.Configs.Peek(key)
 		// A follower of v1.3 has left out the whole groups of MCP servers, and has made its copies in them its own.
+		// Its data still looks like that if it has skipped v1.4, as a standalone server may.
 		wasExcepted := key.InMCPGroup() && (here == nil || !here.Exists() || !here.Followed)
 		if len(k.Live) > 0 && !isLocal(key, c.except) && (wasExcepted || here != nil && !here.Followed) {
 			found.keys[key] = k.Served()
