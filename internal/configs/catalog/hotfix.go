@@ -92,20 +92,21 @@ func (c *Config) basesFor(origin Origin) (whole *Version, ofKeys []keyBase) {
 	return whole, ofKeys
 }
 
-// findBase finds the base of an apply or import. It reports whether that is a noted version which has been pruned.
+// findBase finds the base of an apply or import: the stored one, or the noted version if that is newer, as after an export
+// into the folder of the applies. It reports whether the only base is a noted version which has been pruned.
 func (c *comparison) findBase() (isPruned bool) {
 	t, noted := c.target, c.change.Provenance.Noted
 	c.base, _ = t.basesFor(c.change.Provenance.origin())
-	if c.base != nil || noted == nil || (Key{Namespace: noted.Namespace}).Canonical().Namespace != t.Key.Namespace || noted.Version <= t.bases().Ended {
+	if noted == nil || (Key{Namespace: noted.Namespace}).Canonical().Namespace != t.Key.Namespace || noted.Version <= t.bases().Ended {
 		return false
 	}
 	v := t.Version(noted.Version)
 	if v == nil {
-		return t.Created == noted.Created && noted.Version < c.current.Number
+		return c.base == nil && t.Created == noted.Created && noted.Version < c.current.Number
 	}
 	first := t.Versions[slices.IndexFunc(t.Versions, func(o *Version) bool { return o.ConfigID == v.ConfigID })]
 	if isSameConfig := v.ConfigID == t.ID && t.Created == noted.Created || first.At == noted.Created; isSameConfig && v.Gray == nil {
-		c.base = v
+		c.base = newer(c.base, v)
 	}
 	return false
 }
