@@ -20,7 +20,7 @@ func TestConfigErase(t *testing.T) {
 	w.pipe(leak, "config publish SHOP/copy.yaml", exitOK)
 	w.run("config erase db.yaml 2 --yes", exitFailed, "is being served")
 	w.pipe("a: 3\n", "config publish db.yaml", exitOK)
-	w.run("config erase db.yaml 2", exitFailed, "would be erased", "SHOP/copy.yaml 1 (being served)", "--accept 'erases db.yaml@2'")
+	w.run("config erase db.yaml 2", exitFailed, "would be erased", "SHOP/copy.yaml 1 (being served)", "--accept 'erases prod/DEFAULT_GROUP/db.yaml@2'")
 	w.run("config erase db.yaml 2 --yes --dry-run", exitOK, "would be erased")
 	w.run("config erase db.yaml 2 9 --yes", exitFailed, "no version 9")
 	w.wantContent("db.yaml 2", leak)

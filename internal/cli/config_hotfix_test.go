@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -21,7 +22,7 @@ func TestApplyUndoesNoHotfix(t *testing.T) {
 
 	w.pipe("pool: 99\n", "config publish o.yaml", exitOK, "fails until the file has this change")
 	w.write("git/DEFAULT_GROUP/other.yaml", "a: 2\n")
-	w.run(apply, exitFailed, "would undo", "o.yaml v2", "has changed pool", "--accept 'hotfix o.yaml@2'")
+	w.run(apply, exitFailed, "would undo", "o.yaml v2", "has changed pool", "--accept 'hotfix prod/DEFAULT_GROUP/o.yaml@2'")
 	w.run("config apply --source renamed @git", exitFailed, "o.yaml v2")
 	w.run(apply+" --steps 50%", exitFailed, "o.yaml v2", "--accept")
 	w.run(apply+" --dry-run", exitFailed, "-pool: 99\n+pool: 1", "o.yaml v2")
@@ -64,7 +65,7 @@ func TestImportUndoesNoChangeSinceTheExport(t *testing.T) {
 	w.run("config import --overwrite --dry-run @replace", exitDiffers, "1 would be updated")
 
 	w.pipe("pool: 99\n", "config publish b.yaml", exitOK)
-	w.run("config import --overwrite @replace", exitFailed, "b.yaml v2", "--accept 'hotfix b.yaml@2'")
+	w.run("config import --overwrite @replace", exitFailed, "b.yaml v2", "--accept 'hotfix prod/DEFAULT_GROUP/b.yaml@2'")
 	w.run("config apply --adopt @replace", exitFailed, "b.yaml v2")
 	w.wantContent("a.yaml", "db: one\n")
 
@@ -121,8 +122,8 @@ func TestRefusalNamesEverythingAtOnce(t *testing.T) {
 	w.run("config set-key G/a.yaml a=99", exitOK)
 	w.write("e/G/b.yaml", "a: [")
 	w.write("e/G/nacos.sql", configDump(1))
-	w.run("config import @e", exitFailed, "b.yaml:2:1:", "--accept 'dump-in-folder G/nacos.sql' --accept 'existing G/a.yaml@2' "+
-		"--accept 'hotfix G/a.yaml@2' --accept 'syntax G/b.yaml'", "--skip-existing")
+	w.run("config import @e", exitFailed, "b.yaml:2:1:", "--accept 'dump-in-folder prod/G/nacos.sql' --accept 'existing prod/G/a.yaml@2' "+
+		"--accept 'hotfix prod/G/a.yaml@2' --accept 'syntax prod/G/b.yaml'", "--skip-existing")
 	w.run("config get G/b.yaml", exitFailed)
 }
 
@@ -145,4 +146,38 @@ func TestChangeTakesThePlanOfItsDryRun(t *testing.T) {
 		w.run(line+" --if-plan=", exitUsage)
 		w.run(confirmation(), exitOK)
 	}
+}
+
+func TestAcceptanceHoldsInOneNamespace(t *testing.T) {
+	t.Parallel()
+	w := newWorkplace(t)
+	w.write("git/DEFAULT_GROUP/o.yaml", "pool: 1\n")
+	for _, namespace := range []string{"east", "west"} {
+		w.run("config apply @git -n "+namespace, exitOK)
+		w.run("config set-key o.yaml pool=99 -n "+namespace, exitOK)
+	}
+	_, printed, _ := strings.Cut(w.run("config apply @git -n east", exitFailed).stderr, "--accept '")
+	acceptance, _, _ := strings.Cut(printed, "'")
+	for _, tt := range []struct {
+		namespace, acceptance string
+		want                  int
+	}{{"east", acceptance, exitOK}, {"west", acceptance, exitFailed}, {"west", "hotfix o.yaml@*", exitOK}} {
+		args := append(w.words("config apply @git -n "+tt.namespace), "--accept", tt.acceptance)
+		if got := run(t, Process{Environ: w.environ}, args...); got.code != tt.want {
+			t.Errorf("%v: got %+v, want the exit code %d", args, got, tt.want)
+		}
+	}
+}
+
+func TestExportBringsAHotfixIntoTheFolder(t *testing.T) {
+	t.Parallel()
+	w := newWorkplace(t)
+	w.write("git/DEFAULT_GROUP/o.yaml", "pool: 1\n")
+	w.run("config apply @git", exitOK)
+	w.run("config set-key o.yaml pool=99", exitOK)
+	w.run("config export --overwrite @git", exitOK)
+	w.write("git/DEFAULT_GROUP/o.yaml", "pool: 100\n")
+	w.run("config apply @git", exitOK, "1 updated")
+	w.run("config set-key o.yaml pool=99", exitOK)
+	w.run("config apply @git", exitFailed, "o.yaml v4")
 }

@@ -26,7 +26,7 @@ func TestConfigSetKey(t *testing.T) {
 	w.runDiscreetly("config set-key o.yaml --add pool.idle=1 hosts=hush", exitFailed, `"hosts" in line 4 is a list`, "config edit o.yaml")
 	w.runDiscreetly("config set-key password=hush a=1", exitUsage, "name of the configuration")
 	w.runDiscreetly("config set-key o.yaml password hush", exitUsage, "not KEY=VALUE")
-	w.runDiscreetly("config set-key o.yaml password=", exitFailed, "--accept 'empty-value o.yaml:password'")
+	w.runDiscreetly("config set-key o.yaml password=", exitFailed, "--accept 'empty-value prod/DEFAULT_GROUP/o.yaml:password'")
 	w.runDiscreetly("config set-key o.yaml --add --wait pool.size=40 pool.idle=05", exitOK, "updated o.yaml, version 2", "as text: pool.idle")
 	w.runDiscreetly("config set-key o.yaml pool.size=40", exitOK, "unchanged o.yaml, version 2")
 	w.write("secret", "\ufeffhush=2\r\n")

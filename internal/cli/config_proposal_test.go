@@ -18,7 +18,7 @@ func TestCopyUndoesNoHotfix(t *testing.T) {
 	for _, ttl := range []string{"1", "2", "3", "4"} {
 		w.run("config set-key dev/o.yaml --add ttl="+ttl, exitOK)
 	}
-	w.run(promote, exitFailed, "would undo prod/prod/o.yaml v2", "has changed pool", "--accept 'hotfix prod/o.yaml@2'")
+	w.run(promote, exitFailed, "would undo prod/prod/o.yaml v2", "has changed pool", "--accept 'hotfix prod/prod/o.yaml@2'")
 	w.run(promote+" --dry-run", exitFailed, "-pool: 99", "would undo", "--overwrite --if-version 5 --accept")
 	w.run(promote+" --accept hotfix --dry-run", exitDiffers, "--accept hotfix --overwrite --if-version 5")
 

@@ -122,7 +122,7 @@ func TestDeveloperChangesAPasswordWithoutSeeingIt(t *testing.T) {
 	if status, body := developer.fetch("dev", "shop.yaml"); status != http.StatusForbidden || strings.Contains(body, "SEALED") {
 		t.Errorf("an SDK without the permission got %d %s", status, body)
 	}
-	developer.run("config set-key shop.yaml db.password=clear", exitFailed, "--accept 'unseals shop.yaml@2:db.password'")
+	developer.run("config set-key shop.yaml db.password=clear", exitFailed, "--accept 'unseals prod/DEFAULT_GROUP/shop.yaml@2:db.password'")
 
 	const next = "db:\n  password: \"a: #b\" # ask ops\n"
 	developer.pipe("a: #b\n", "config set-key shop.yaml db.password --seal --value-file - --steps 50% --hold 0s", exitOK, "promoted", "4 of 4")
@@ -171,7 +171,8 @@ func TestSealAll(t *testing.T) {
 	for name, content := range contents {
 		w.pipe(content, "config publish "+name, exitOK)
 	}
-	w.run("config seal --all", exitFailed, "a.json would get sealed values", "line 1 of a.json stays in clear text", "--accept 'seals b.yaml@1'")
+	w.run("config seal --all", exitFailed, "a.json would get sealed values", "line 1 of a.json stays in clear text",
+		"--accept 'seals prod/DEFAULT_GROUP/b.yaml@1'")
 	w.run("config seal --all --accept seals", exitOK, "a.json: sealed line 1", "b.yaml: sealed url", "c.yaml 1 (being served)")
 	w.run("config get b.yaml", exitOK, "redis://me:SEALED(v1.", ")@host")
 	for name, content := range contents {
@@ -315,7 +316,7 @@ func TestRolloutThatUnsealsNeedsItsAcceptance(t *testing.T) {
 	w.run("config seal o.yaml p", exitOK)
 	w.startApps(2)
 	const line = "config set-key o.yaml p=clear --steps 50% --hold 0s"
-	w.run(line, exitFailed, "--accept 'unseals o.yaml@2:p'")
+	w.run(line, exitFailed, "--accept 'unseals prod/DEFAULT_GROUP/o.yaml@2:p'")
 	w.run(line+" --accept unseals", exitOK, "promoted")
 }
 

@@ -438,7 +438,7 @@ func TestMCPDelete(t *testing.T) {
 	for _, version := range []string{"1.0", "2.0", "3.0"} {
 		m.publish(gatewayFile("weather", version))
 	}
-	m.want("mcp delete weather 1.0", exitFailed, "version 1.0, the latest,", "nothing was changed", "--accept 'mcp-deletion weather@1.0'")
+	m.want("mcp delete weather 1.0", exitFailed, "version 1.0, the latest,", "nothing was changed", "--accept 'mcp-deletion public/weather@1.0'")
 	m.want("mcp delete --yes weather 9", exitFailed, `version "9" of the MCP server "weather" not found`)
 	m.want("mcp delete --yes climate", exitFailed, `"climate" not found`)
 	m.want("mcp delete --yes weather ''", exitUsage, "argument 2 is empty")

@@ -129,12 +129,13 @@ func TestRollout(t *testing.T) {
 	w.pipe("a: hotfix", "config publish o.yaml", exitOK, "gray release for 50% of the gRPC clients is still active")
 	overtaken.waitFor("which a promotion would overwrite")
 	advice := overtaken.stderr.String()
-	if !strings.Contains(advice, "config promote --accept 'overtaken o.yaml@") || strings.Contains(advice, "config promote o.yaml") {
+	const accept = "--accept 'overtaken prod/DEFAULT_GROUP/o.yaml@"
+	if !strings.Contains(advice, "config promote "+accept) || strings.Contains(advice, "config promote o.yaml") {
 		t.Errorf("the advice must name the promotion that the server accepts:\n%s", advice)
 	}
 	w.run("config rollout o.yaml @next --steps 50% --hold 0s", exitFailed, "cannot continue", "would undo version")
-	w.run("config status o.yaml", exitOK, "gray release would undo version", "config promote --accept 'overtaken o.yaml@")
-	w.run("config promote o.yaml", exitFailed, "--accept 'overtaken o.yaml@", "a promotion would undo that version", "config abort o.yaml")
+	w.run("config status o.yaml", exitOK, "gray release would undo version", "config promote "+accept)
+	w.run("config promote o.yaml", exitFailed, accept, "a promotion would undo that version", "config abort o.yaml")
 	w.wantContent("o.yaml", "a: hotfix")
 	w.run("config search 3", exitOK, "o.yaml (gray release percent):1: a: 3")
 	w.run("config promote o.yaml --force --wait", exitOK, "6 of 6")

@@ -59,7 +59,7 @@ func (m *team) content(namespace string) string {
 //	export:X         an export of prod, for import:X:a=1 and apply:X:a=1
 func (m *team) do(step string) error {
 	m.steps++
-	sub := configs.Submission{Permissions: administrator{}, Namespace: "prod"}
+	sub := configs.Submission{Permissions: administrator{}}
 	sub.Author.User, sub.Accepted = "pipeline", m.accepted
 	words := strings.Split(step, ":")
 	change := catalog.Change{Key: m.key("prod"), Content: strings.ReplaceAll(words[len(words)-1], ",", "\n") + "\n"}
@@ -169,6 +169,10 @@ func TestHotfixes(t *testing.T) {
 		{"a hotfix, a bad edit and its rollback", "apply:a=1,b=1 prod:a=99,b=1 prod:a=99,b=bad prod<", "apply:a=2,b=1", "v2, in which ann has changed a"},
 
 		{"an export, a hotfix, the first apply", "prod:a=1 export:X prod:a=99", "apply:X:a=1", "the apply would undo"},
+		{"a hotfix that an export has brought to git", "apply:a=1 prod:a=99 export:X", "apply:X:a=100", ""},
+		{"a hotfix since that export", "apply:a=1 prod:a=99 export:X prod:a=1", "apply:X:a=99", "v3, in which ann has changed a"},
+		{"a folder without that export", "apply:a=1 prod:a=99 export:X", "apply:a=100", "ann has changed a"},
+		{"an export before the last apply", "prod:a=1 export:X apply:X:a=2", "apply:X:a=3", ""},
 		{"an export, a hotfix, the first import", "prod:a=1 export:X prod:a=99", "import:X:a=1", "the import would undo"},
 		{"an export, a deletion, an import", "prod:a=1 export:X prod-", "import:X:a=1", "ann has deleted"},
 		{"an export of an earlier life", "prod:a=1 export:X prod- prod:a=99", "import:X:a=1", "ann has changed a"},
@@ -220,7 +224,7 @@ func TestHotfixes(t *testing.T) {
 			if !strings.Contains(o.Why.Text, tt.want) || strings.Contains(o.Why.Text, "99") || m.store.Peek(before.Key) != before {
 				t.Errorf("got %q, want %q without a value, and no change", o.Why.Text, tt.want)
 			}
-			if want := fmt.Sprint("G/o.properties@", before.Newest().Number); o.Subject != want {
+			if want := fmt.Sprint("prod/G/o.properties@", before.Newest().Number); o.Subject != want {
 				t.Errorf("the subject is %s, want %s", o.Subject, want)
 			}
 			m.accepted = confirm.Accepted{o.Acceptance()}

@@ -12,24 +12,13 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
-// Subject returns the name of a key in an objection, as commands take it: without the namespace of the request, and then
-// without the default group.
-func Subject(key catalog.Key, namespace string) string {
-	switch {
-	case key.Canonical().Namespace != catalog.Key{Namespace: namespace}.Canonical().Namespace:
-		return key.String()
-	case key.Group != "DEFAULT_GROUP":
-		return key.Group + "/" + key.DataID
-	}
-	return key.DataID
-}
-
-// subjectAt is [Subject] with a version. Nacos has none, which is the number 0.
-func subjectAt(key catalog.Key, namespace string, version int64) string {
+// SubjectAt returns the subject of an objection to a version. It has the namespace, because each one counts its own versions, and
+// a script may use one acceptance for several. Nacos has no versions, which is the number 0.
+func SubjectAt(key catalog.Key, version int64) string {
 	if version == 0 {
-		return Subject(key, namespace)
+		return key.String()
 	}
-	return fmt.Sprintf("%s@%d", Subject(key, namespace), version)
+	return fmt.Sprintf("%s@%d", key, version)
 }
 
 // objection is an objection to the change of one key.
@@ -76,13 +65,13 @@ func (s *Store) objectionsTo(ctx context.Context, sub *Submission, changes []cat
 		if change.Action == catalog.Promote {
 			if release := endedRelease(c, change); release != nil && c.Overtaking(release) != nil {
 				change.Overwrite = c.Current.Number
-				add(confirm.Objection{Kind: confirm.Overtaken, Subject: subjectAt(c.Key, sub.Namespace, change.Overwrite), Why: c.WhyOvertaken(release)})
+				add(confirm.Objection{Kind: confirm.Overtaken, Subject: SubjectAt(c.Key, change.Overwrite), Why: c.WhyOvertaken(release)})
 			}
 			return nil
 		}
 		s.require(change, c)
 		if current := c.Live(""); sub.StopsAtExisting && current != nil && current.Content != change.Content {
-			add(ObjectToExisting(c.Key, sub.Namespace, current.Number))
+			add(ObjectToExisting(c.Key, current.Number))
 		}
 		if !sub.keepsHotfixes(i) || change.KeepExisting && c.Live("") != nil {
 			return nil
@@ -103,9 +92,9 @@ func (sub *Submission) compares(i int) bool {
 }
 
 // ObjectToExisting returns the objection to an import that would replace another content, which has a version.
-func ObjectToExisting(key catalog.Key, namespace string, version int64) confirm.Objection {
+func ObjectToExisting(key catalog.Key, version int64) confirm.Objection {
 	return confirm.Objection{
-		Kind: confirm.Existing, Subject: subjectAt(key, namespace, version),
+		Kind: confirm.Existing, Subject: SubjectAt(key, version),
 		Why: phrase.New("config-exists", "%{name}s exists already, with different content", "{name} 已存在。", key),
 	}
 }
@@ -135,7 +124,7 @@ func objectToHotfix(sub *Submission, change *catalog.Change, h *catalog.Hotfix) 
 	default:
 		cause = phrase.New("hotfix-content", "%{author}s has changed the content", "{author} 修改了内容", author)
 	}
-	o := confirm.Objection{Kind: confirm.Hotfix, Subject: subjectAt(change.Key, sub.Namespace, h.Current.Number)}
+	o := confirm.Objection{Kind: confirm.Hotfix, Subject: SubjectAt(change.Key, h.Current.Number)}
 	switch version := fmt.Sprintf("%s v%d", change.Key, h.By.Number); {
 	case change.Provenance.From != nil:
 		o.Why = phrase.New("copy-undoes", "the copy would undo %{versions}s, in which %{cause}s", "复制会撤销 {versions}：{cause}。", version, cause)
@@ -149,7 +138,8 @@ func objectToHotfix(sub *Submission, change *catalog.Change, h *catalog.Hotfix) 
 
 // FolderNotice returns the notice for a change by hand to a configuration that a folder applies. folder is its label, or
 // empty if the folder does not own the configuration.
-func FolderNotice(name, folder string) phrase.Phrase {
+func FolderNotice(key catalog.Key, folder string) phrase.Phrase {
+	name := strings.TrimPrefix(key.Group+"/"+key.DataID, "DEFAULT_GROUP/")
 	if folder == "" {
 		return phrase.New("folder-applies", "a folder applies %{name}s, so its `config apply` fails until the file has this change too",
 			"{name} 由一个目录应用。在对应文件也包含本次修改之前，该目录的 `config apply` 会失败。", name)

@@ -82,8 +82,6 @@ type Sealing struct {
 	// Message is for the new versions. By default, it names what was sealed.
 	Message  string
 	Accepted confirm.Accepted
-	// Namespace is that of the request; see [Subject].
-	Namespace string
 	// DryRun returns what the sealing would do now, with its objections.
 	DryRun bool
 	// Permissions limits [Sealed.Duplicates] to what the author may read.
@@ -191,7 +189,7 @@ func (s *Store) trySeal(ctx context.Context, r *Sealing) (result Sealed, err err
 			return result, err
 		}
 	}
-	objections, err := s.objectionsToSealing(ctx, r.Namespace, changed)
+	objections, err := s.objectionsToSealing(ctx, changed)
 	if err != nil {
 		return result, err
 	}
@@ -304,7 +302,7 @@ func (s *Store) checkSealed(ctx context.Context, c *catalog.Config, change catal
 }
 
 // objectionsToSealing also refuses a configuration that a mirror is copying.
-func (s *Store) objectionsToSealing(ctx context.Context, namespace string, changed []SealedConfig) ([]confirm.Objection, error) {
+func (s *Store) objectionsToSealing(ctx context.Context, changed []SealedConfig) ([]confirm.Objection, error) {
 	var arrivals []arrival
 	for _, c := range changed {
 		own := []sealed.Name{sealed.Name(c.Before.Key)}
@@ -324,7 +322,7 @@ func (s *Store) objectionsToSealing(ctx context.Context, namespace string, chang
 				"{address} 上的同步任务正在复制 {name}，而 Nacos 无法打开密封值。请在迁移完成、同步任务停止后再密封。", clients[i].Mirror, a.Key))
 		}
 	}
-	all, _ := checkObjections(s.cannotOpen(namespace, arrivals, clients, silent), nil)
+	all, _ := checkObjections(s.cannotOpen(arrivals, clients, silent), nil)
 	return confirm.Accepted{}.Open(all), nil // each once
 }
 

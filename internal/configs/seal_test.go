@@ -57,7 +57,7 @@ func newVault(t *testing.T, opts configs.Options, dataID string, contents ...str
 }
 
 func (v vault) sealing(s places.Selection) configs.Sealing {
-	return configs.Sealing{Targets: []configs.SealTarget{{Key: v.key, Find: s.Find}}, Permissions: opens{}, Namespace: "prod"}
+	return configs.Sealing{Targets: []configs.SealTarget{{Key: v.key, Find: s.Find}}, Permissions: opens{}}
 }
 
 func (v vault) seal(keys ...string) configs.Sealed {
@@ -366,7 +366,7 @@ func TestCannotOpenNamesListenersAndRecentReaders(t *testing.T) {
 		}
 		_, err := v.Seal(t.Context(), v.sealing(places.Selection{Keys: []string{"p"}}))
 		objections, ok := errors.AsType[*confirm.Objections](err)
-		if !ok || len(objections.List) != 2 || objections.List[1].Subject != "G/a.yaml read" || !strings.Contains(err.Error(), "grant listens a.yaml") {
+		if !ok || len(objections.List) != 2 || objections.List[1].Subject != "prod/G/a.yaml read" || !strings.Contains(err.Error(), "grant listens a.yaml") {
 			t.Fatalf("got %v", err)
 		}
 		if len(v.Keyring().Keys()) > 0 {

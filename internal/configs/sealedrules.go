@@ -88,8 +88,7 @@ func (s *Store) concernsSealed(change *catalog.Change) bool {
 }
 
 // sealedObjections returns the objections [confirm.Unseals] and [confirm.CannotOpen] to a request, and notes the state for which they hold.
-// namespace is for [Subject].
-func (s *Store) sealedObjections(ctx context.Context, r *Request, namespace string) (found []objection, err error) {
+func (s *Store) sealedObjections(ctx context.Context, r *Request) (found []objection, err error) {
 	r.seen = new(s.catalog.LastID())
 	if !slices.ContainsFunc(r.Changes, func(c catalog.Change) bool { return s.concernsSealed(&c) }) {
 		return nil, nil
@@ -119,7 +118,7 @@ func (s *Store) sealedObjections(ctx context.Context, r *Request, namespace stri
 		if change.Action != catalog.Publish || before == nil { // a rollback or a promotion exposes nothing that is not stored already
 			continue
 		}
-		unsealed, err := s.unsealed(ctx, o.Key, subjectAt(o.Key, namespace, before.Number), before, o.Version)
+		unsealed, err := s.unsealed(ctx, o.Key, SubjectAt(o.Key, before.Number), before, o.Version)
 		if err != nil {
 			return nil, err
 		}
@@ -131,7 +130,7 @@ func (s *Store) sealedObjections(ctx context.Context, r *Request, namespace stri
 		return found, nil
 	}
 	clients, silent := s.clientsOf(ctx, arrivals)
-	return append(found, s.cannotOpen(namespace, arrivals, clients, silent)...), nil
+	return append(found, s.cannotOpen(arrivals, clients, silent)...), nil
 }
 
 // refuseSealedObjections is for a request whose author can accept no objection, such as an SDK.
@@ -139,7 +138,7 @@ func (s *Store) refuseSealedObjections(ctx context.Context, r *Request) error {
 	if r.seen != nil {
 		return nil
 	}
-	found, err := s.sealedObjections(ctx, r, "")
+	found, err := s.sealedObjections(ctx, r)
 	if err != nil {
 		return err
 	}
@@ -206,7 +205,7 @@ func newNames(before *catalog.Version, content string) (names []sealed.Name) {
 }
 
 // cannotOpen returns an objection for each user whose clients would lose a configuration.
-func (s *Store) cannotOpen(namespace string, arrivals []arrival, clients []dependents, silent []members.Reply) (found []objection) {
+func (s *Store) cannotOpen(arrivals []arrival, clients []dependents, silent []members.Reply) (found []objection) {
 	if s.opts.Accounts == nil || !slices.ContainsFunc(arrivals, func(a arrival) bool { return len(a.names) > 0 }) {
 		return nil
 	}
@@ -217,7 +216,7 @@ func (s *Store) cannotOpen(namespace string, arrivals []arrival, clients []depen
 		for _, user := range clients[i].Users {
 			lacks := func(n sealed.Name) bool { return s.opts.Accounts.LacksSecret(user, n.Namespace, n.Group, n.DataID) }
 			if at := slices.IndexFunc(a.names, lacks); at >= 0 {
-				add(a.Key, Subject(a.Key, namespace)+" "+user, s.whyCannotOpen(a.Key, user, catalog.Key(a.names[at])))
+				add(a.Key, a.Key.String()+" "+user, s.whyCannotOpen(a.Key, user, catalog.Key(a.names[at])))
 			}
 		}
 	}

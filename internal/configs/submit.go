@@ -32,8 +32,6 @@ type Submission struct {
 	// IfPlan, unless it is empty, refuses the request with [confirm.ErrChanged] if its keys have another plan. A plan comes
 	// from [Store.Preview], [PlanOf] or [EndPlanOf].
 	IfPlan string
-	// Namespace is that of the request. The subjects of objections leave it out; see [Subject].
-	Namespace string
 	// IsApply says that Author.Source applies a folder, which must not undo hotfixes. Imports and copies are known by their
 	// [catalog.Change.Provenance].
 	IsApply bool
@@ -100,7 +98,7 @@ func (s *Store) submit(ctx context.Context, sub *Submission) (done Preview, err 
 	}
 	var mistakes []objection
 	sub.objectToSyntax = func(c *InvalidChange) {
-		o := confirm.Objection{Kind: confirm.Syntax, Subject: Subject(c.Key, sub.Namespace), Why: phrase.Of(c.Refusal)}
+		o := confirm.Objection{Kind: confirm.Syntax, Subject: c.Key.String(), Why: phrase.Of(c.Refusal)}
 		mistakes = append(mistakes, objection{Objection: o, key: c.Key, syntax: c.Syntax})
 	}
 	if err := s.prepare(ctx, &sub.Request); err != nil {
@@ -139,7 +137,7 @@ func (s *Store) attempt(ctx context.Context, sub *Submission, b basis, readOnly 
 	if sub.IfPlan != "" {
 		s.requireAll(r.Changes, b)
 	}
-	ofSealed, err := s.sealedObjections(ctx, &r, sub.Namespace)
+	ofSealed, err := s.sealedObjections(ctx, &r)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -210,7 +210,7 @@ func (s *Store) objectToDeletions(ctx context.Context, namespace string, changes
 	report := s.Report(ctx, q)
 	for i := range report.ListenStatuses {
 		if key := report.ListenStatuses[i].Key; deleted[key] != 0 {
-			add(confirm.ListenedConfig, subjectAt(key, namespace, deleted[key]), phrase.New("undo-deletes-used",
+			add(confirm.ListenedConfig, SubjectAt(key, deleted[key]), phrase.New("undo-deletes-used",
 				"the rollback deletes %{name}s, which clients listen to", "这会删除仍有客户端监听的配置 {name}。", key))
 			delete(deleted, key)
 		}

@@ -3,7 +3,7 @@ package confirm
 // Kind is a class of objections. Scripts name it in their acceptances, so a released kind keeps its name and its meaning.
 type Kind string
 
-// Objections to changes of configurations.
+// Objections to changes of configurations. Subjects name a configuration in full: NAME is NAMESPACE/GROUP/DATAID.
 const (
 	// Hotfix: the change would undo what somebody else has changed since its base.
 	Hotfix Kind = "hotfix"
@@ -72,7 +72,7 @@ const (
 	BackupConflict Kind = "backup-conflict"
 	// ReplacedData: a restore would replace what a server has. The subject is the kind of data, such as configurations.
 	ReplacedData Kind = "replaced-data"
-	// MCPDeletion: a version of an MCP server would be deleted. The subject is NAME@VERSION.
+	// MCPDeletion: a version of an MCP server would be deleted. The subject is NAMESPACE/SERVER@VERSION.
 	MCPDeletion Kind = "mcp-deletion"
 )
 

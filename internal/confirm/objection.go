@@ -1,6 +1,7 @@
 package confirm
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,7 +14,7 @@ import (
 // Objection is something that a change would lose or expose. It stops the change until the caller accepts it.
 type Objection struct {
 	Kind Kind
-	// Subject names what is at stake, such as PAY/till.properties@2. It has the version if there is one, and no count of
+	// Subject names what is at stake, such as prod/PAY/till.properties@2. It has the version if there is one, and no count of
 	// clients, so that a script can keep its acceptance and still has the guard.
 	Subject string
 	// Why says what would happen. It advises no flag, because commands, HTTP and the console show the same words.
@@ -60,11 +61,20 @@ func (a Accepted) With(kinds ...Kind) Accepted {
 	return a
 }
 
-// Validate returns an error for a pattern that matches no kind, and so is a mistake.
+// maxWildcards limits the patterns that have wildcards, because each of them is compared with each objection.
+const maxWildcards = 100
+
+// Validate returns an error for a pattern that matches no kind, and so is a mistake, or for too many wildcards.
 func (a Accepted) Validate() error {
-	kinds := Kinds()
+	kinds, wildcards := Kinds(), 0
 	for _, pattern := range a {
-		kind, _ := splitPattern(pattern)
+		kind, subject := splitPattern(pattern)
+		if hasWildcard(kind, subject) {
+			wildcards++
+		}
+		if wildcards > maxWildcards {
+			return fmt.Errorf("accept: at most %d values may have a * or only a kind; write wider patterns, or those that the refusal prints", maxWildcards)
+		}
 		if !slices.ContainsFunc(kinds, func(k Kind) bool { return wildcard.Match(kind, string(k)) }) {
 			return phrase.Errorf("accept-unknown-kind", "accept: %{value}.64q is no kind of objection; write KIND SUBJECT, as the refusal prints it",
 				"accept：“{value}”不是异议的种类，请按拒绝信息中的写法填写“种类 对象”。", kind)
@@ -78,7 +88,28 @@ func splitPattern(pattern string) (kind, subject string) {
 	if !hasSubject {
 		return kind, "*"
 	}
-	return kind, strings.ReplaceAll(strings.TrimSpace(subject), `\*`, literalStar)
+	subject = strings.ReplaceAll(strings.TrimSpace(subject), `\*`, literalStar)
+	if Kind(kind) == Hotfix {
+		subject = inAnyNamespace(subject)
+	}
+	return kind, subject
+}
+
+// inAnyNamespace completes NAME@* if it has the name as commands take it. A pattern with a version must have the full name,
+// because each namespace counts its own versions.
+func inAnyNamespace(subject string) string {
+	name, ok := strings.CutSuffix(subject, "@*")
+	switch slashes := strings.Count(name, "/"); {
+	case !ok || slashes > 1 || strings.Contains(name, "*"):
+		return subject
+	case slashes == 0:
+		return "*/DEFAULT_GROUP/" + subject
+	}
+	return "*/" + subject
+}
+
+func hasWildcard(kind, subject string) bool {
+	return strings.Contains(kind, "*") || strings.Contains(subject, "*")
 }
 
 // Covers reports whether a accepts an objection.
@@ -99,11 +130,11 @@ func (a Accepted) Open(found []Objection) (open []Objection) {
 	}
 	// A printed command can have thousands of patterns, but they have no wildcards.
 	exact := map[[2]string]bool{}
-	var wild [][2]string
+	var wild [][2]wildcard.Pattern
 	for _, pattern := range a {
 		kind, subject := splitPattern(pattern)
-		if strings.Contains(kind+subject, "*") {
-			wild = append(wild, [2]string{kind, subject})
+		if hasWildcard(kind, subject) {
+			wild = append(wild, [2]wildcard.Pattern{wildcard.Compile(kind), wildcard.Compile(subject)})
 		} else {
 			exact[[2]string{kind, subject}] = true
 		}
@@ -111,7 +142,7 @@ func (a Accepted) Open(found []Objection) (open []Objection) {
 	seen := map[Objection]bool{}
 	for _, o := range found {
 		kind, subject := string(o.Kind), matchable(o.Subject)
-		matches := func(p [2]string) bool { return wildcard.Match(p[0], kind) && wildcard.Match(p[1], subject) }
+		matches := func(p [2]wildcard.Pattern) bool { return p[0].Match(kind) && p[1].Match(subject) }
 		if !seen[o] && !exact[[2]string{kind, subject}] && !slices.ContainsFunc(wild, matches) {
 			open = append(open, o)
 		}

@@ -16,8 +16,14 @@ func TestPatterns(t *testing.T) {
 	}{
 		{"hotfix PAY/a.yaml@2", "PAY/a.yaml@2", true},
 		{"hotfix PAY/a.yaml@2", "PAY/a.yaml@21", false},
-		{"hotfix PAY/a.yaml@*", "PAY/a.yaml@21", true},
-		{"hotfix PAY/a.yaml@*", "PAY/b.yaml@2", false},
+		{"hotfix PAY/a.yaml@2", "prod/PAY/a.yaml@2", false},
+		{"hotfix prod/PAY/a.yaml@*", "prod/PAY/a.yaml@21", true},
+		{"hotfix prod/PAY/a.yaml@*", "test/PAY/a.yaml@21", false},
+		{"hotfix PAY/a.yaml@*", "prod/PAY/a.yaml@21", true},
+		{"hotfix PAY/a.yaml@*", "prod/PAY/b.yaml@2", false},
+		{"hotfix a.yaml@*", "prod/DEFAULT_GROUP/a.yaml@2", true},
+		{"hotfix a.yaml@*", "prod/PAY/a.yaml@2", false},
+		{"hotfix prod/*@*", "prod/PAY/a.yaml@2", true},
 		{"hotfix", "anything", true},
 		{" hotfix  a b ", "a b", true},
 		{"*", "a", true},
@@ -49,6 +55,16 @@ func TestUnknownKindIsAMistake(t *testing.T) {
 		if err := (Accepted{pattern}).Validate(); (err == nil) != isValid {
 			t.Errorf("%q: got %v", pattern, err)
 		}
+	}
+}
+
+func TestOnlyWildcardsAreLimited(t *testing.T) {
+	accepted := slices.Concat(slices.Repeat(Accepted{`hotfix a\*@1`}, 10*maxWildcards), slices.Repeat(Accepted{"hotfix a@*"}, maxWildcards))
+	if err := accepted.Validate(); err != nil {
+		t.Error(err)
+	}
+	if err := accepted.With(Syntax).Validate(); err == nil || !strings.Contains(err.Error(), "at most 100") {
+		t.Errorf("with a further wildcard: got %v", err)
 	}
 }
 

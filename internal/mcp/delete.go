@@ -48,14 +48,15 @@ func PlanOf(id string, versions []string) string { return confirm.PlanOf(id, ver
 
 // DeletionObjections returns those to deleting versions of an MCP server. Deletions use Nacos's route, on which nobody can
 // accept an objection, so the caller checks them, and sends the [PlanOf] what it has checked.
-func DeletionObjections(namespace, name, latest string, versions []string) (found []confirm.Objection) {
+// shown is the name of the namespace for people.
+func DeletionObjections(namespace, shown, name, latest string, versions []string) (found []confirm.Objection) {
 	for _, version := range versions {
 		what := "version " + version
 		if version == latest {
 			what += ", the latest,"
 		}
-		why := fmt.Sprintf("%s of the MCP server %s in the namespace %s would be deleted, with its tools and fixed addresses", what, name, namespace)
-		found = append(found, confirm.Objection{Kind: confirm.MCPDeletion, Subject: name + "@" + version, Why: phrase.Plain(why)})
+		why := fmt.Sprintf("%s of the MCP server %s in the namespace %s would be deleted, with its tools and fixed addresses", what, name, shown)
+		found = append(found, confirm.Objection{Kind: confirm.MCPDeletion, Subject: namespace + "/" + name + "@" + version, Why: phrase.Plain(why)})
 	}
 	return found
 }

@@ -65,10 +65,9 @@ type Request struct {
 	// MinListeners and SkipSites are those of [Options].
 	MinListeners int
 	SkipSites    bool
-	// Accepted has the objections that the caller accepts, and Namespace is that of [configs.Submission].
-	Accepted  confirm.Accepted
-	Namespace string
-	DryRun    bool
+	// Accepted has the objections that the caller accepts.
+	Accepted confirm.Accepted
+	DryRun   bool
 }
 
 // Deps connect a [Runner] to the rest of the server.

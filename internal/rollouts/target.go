@@ -120,7 +120,7 @@ func (one *run) submit(ctx context.Context, r configs.Request) (catalog.Outcome,
 			"{user} 已没有修改该配置的权限。", one.Author.User)
 	}
 	r.Author, r.Syntax, r.Accepted = one.Author, one.Syntax, one.Accepted
-	done, err := one.runner.deps.Store.Submit(ctx, configs.Submission{Request: r, Permissions: rights, Namespace: one.Namespace})
+	done, err := one.runner.deps.Store.Submit(ctx, configs.Submission{Request: r, Permissions: rights})
 	if err != nil {
 		return catalog.Outcome{}, err
 	}

@@ -65,7 +65,7 @@ func (s *session) readImportedFolder(ctx context.Context, dir string) (*batch, e
 	}
 	for _, d := range b.drafts {
 		if err := sqldump.CheckConfig(d.file, d.Content); err != nil {
-			s.object(confirm.DumpInFolder, s.subject(d.ConfigKey), "%v", err)
+			s.object(confirm.DumpInFolder, subjectOf(d.ConfigKey), "%v", err)
 		}
 	}
 	return b, nil

@@ -12,8 +12,6 @@ import (
 	rollcall "github.com/rollcall-registry/rollcall/client"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
-	"github.com/rollcall-registry/rollcall/internal/configs"
-	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/configs/keyedit"
 	"github.com/rollcall-registry/rollcall/internal/configs/syntax"
 	"github.com/rollcall-registry/rollcall/internal/confirm"
@@ -111,7 +109,7 @@ func (e *keyEditor) edit(ctx context.Context) (_ *draft, err error) {
 
 // findObjections finds those to the last result, of which the server gets only the text.
 func (e *keyEditor) findObjections() {
-	name := configs.Subject(catalog.Key(e.key), e.key.Namespace)
+	name := subjectOf(e.key)
 	e.found = nil
 	for _, edit := range e.result.Changed {
 		if (edit.Op == keyedit.Set || edit.Op == keyedit.Add) && edit.Value == "" {

@@ -92,7 +92,7 @@ func (s *session) objectionsToErasure(e *opsv1.ConfigErasure) (found []confirm.O
 	for i := range e.Versions {
 		if v := &e.Versions[i]; !v.Erased {
 			why := fmt.Sprintf("the content of version %d of %s would be erased for good", v.Version, name)
-			found = append(found, confirm.Objection{Kind: confirm.Erases, Subject: name + "@" + number(v.Version), Why: phrase.Plain(why)})
+			found = append(found, confirm.Objection{Kind: confirm.Erases, Subject: subjectOf(e.ConfigKey) + "@" + number(v.Version), Why: phrase.Plain(why)})
 		}
 	}
 	return found

@@ -12,7 +12,6 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/cli/program"
 	"github.com/rollcall-registry/rollcall/internal/cli/remote"
 	"github.com/rollcall-registry/rollcall/internal/cli/table"
-	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/configs/folder"
 	"github.com/rollcall-registry/rollcall/internal/configs/syntax"
@@ -33,10 +32,8 @@ func (s *session) object(kind confirm.Kind, subject, format string, args ...any)
 	s.found = append(s.found, confirm.Objection{Kind: kind, Subject: subject, Why: phrase.Plain(fmt.Sprintf(format, args...))})
 }
 
-// subject returns the name of a key in the objections to a request for the namespace of s.
-func (s *session) subject(key opsv1.ConfigKey) string {
-	return configs.Subject(catalog.Key(key), s.NamespaceID())
-}
+// subjectOf returns the name of a key in objections.
+func subjectOf(key opsv1.ConfigKey) string { return catalog.Key(key).String() }
 
 // checkHere returns an error unless the user accepts the objections that the command finds without the server. A dry run
 // only records them.
@@ -59,7 +56,7 @@ func (s *session) mistakesOf(current snapshot, drafts []*draft) (found []confirm
 			continue
 		}
 		if why, ok := d.mistake(typ); ok {
-			found = append(found, confirm.Objection{Kind: confirm.Syntax, Subject: s.subject(d.ConfigKey), Why: why})
+			found = append(found, confirm.Objection{Kind: confirm.Syntax, Subject: subjectOf(d.ConfigKey), Why: why})
 		}
 	}
 	return found
@@ -82,7 +79,7 @@ func (s *session) withFiles(found []confirm.Objection, drafts []*draft) []confir
 	bySubject := make(map[string]*draft, len(drafts))
 	for _, d := range drafts {
 		if !d.Delete {
-			bySubject[s.subject(d.ConfigKey)] = d
+			bySubject[subjectOf(d.ConfigKey)] = d
 		}
 	}
 	for i, o := range found {

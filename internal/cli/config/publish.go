@@ -85,7 +85,7 @@ fallback. Attributes that you do not specify keep their values.`,
 // noteOwner warns before a rollout that it will stop the applies of a folder. The outcomes of other changes say so themselves.
 func (s *session) noteOwner(c *opsv1.Config) {
 	if catalog.IsFolder(c.Source) {
-		s.note("warning: %s", configs.FolderNotice(s.name(c.ConfigKey), c.Source).Text)
+		s.note("warning: %s", configs.FolderNotice(catalog.Key(c.ConfigKey), c.Source).Text)
 	}
 }
 

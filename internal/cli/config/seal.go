@@ -201,7 +201,8 @@ func (c *sealer) sealAll(ctx context.Context) error {
 		if len(config.Names) > 0 {
 			name := c.name(config.ConfigKey)
 			why := fmt.Sprintf("%s would get sealed values in %s: %s", name, count(len(config.Versions), "version"), strings.Join(config.Names, ", "))
-			objections = append(objections, confirm.Objection{Kind: confirm.Seals, Subject: name + "@" + number(config.Newest), Why: phrase.Plain(why)})
+			subject := subjectOf(config.ConfigKey) + "@" + number(config.Newest)
+			objections = append(objections, confirm.Objection{Kind: confirm.Seals, Subject: subject, Why: phrase.Plain(why)})
 		}
 	}
 	return c.seal(ctx, targets, objections)

@@ -241,7 +241,7 @@ func (s *session) protectExisting(drafts []*draft, current snapshot) {
 			d.IfVersion = &c.Version
 		}
 		if c.MD5 != "" && c.Content != d.Content {
-			s.found = append(s.found, configs.ObjectToExisting(catalog.Key(c.ConfigKey), s.NamespaceID(), c.Version))
+			s.found = append(s.found, configs.ObjectToExisting(catalog.Key(c.ConfigKey), c.Version))
 		}
 	}
 }

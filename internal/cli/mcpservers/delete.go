@@ -30,7 +30,7 @@ releases its version again.
 
 The command objects to each version that it would delete.`,
 		Example: `  rollcall mcp delete weather 1.0.0
-  rollcall mcp delete --accept 'mcp-deletion weather@*' weather`,
+  rollcall mcp delete --accept 'mcp-deletion public/weather@*' weather`,
 		Args:              program.NonEmptyArgs(1, 2),
 		ValidArgsFunction: completeName(p),
 	}
@@ -57,7 +57,8 @@ The command objects to each version that it would delete.`,
 		if version != "" {
 			versions = []string{version}
 		}
-		if err := acceptAll(consent, mcp.DeletionObjections(s.ShownNames().Of(s.NamespaceID()), server.name, server.latest, versions)); err != nil {
+		found := mcp.DeletionObjections(s.NamespaceID(), s.ShownNames().Of(s.NamespaceID()), server.name, server.latest, versions)
+		if err := acceptAll(consent, found); err != nil {
 			return err
 		}
 		if !consent.Accepted().CoversAll(confirm.MCPDeletion) {
@@ -99,7 +100,7 @@ func (s session) deleteRemains(ctx context.Context, consent *remote.Consent, arg
 	if len(before) == 0 {
 		return notFound
 	}
-	found := mcp.DeletionObjections(s.NamespaceID(), name, "", before)
+	found := mcp.DeletionObjections(s.NamespaceID(), "", name, "", before)
 	for i := range found {
 		found[i].Why = phrase.Plain("the fixed addresses that remain of " + found[i].Subject + " would be deleted")
 	}

@@ -268,7 +268,7 @@ func TestApplyPrunesOnlyItsOwn(t *testing.T) {
 		t.Errorf("difference %q", got.Outcomes[1].Diff)
 	}
 	equal(t, "after the dry run", len(r.names("GET /configs")), 4)
-	apply(r, 200, `"accept":["hotfix b@2"],`, `{"dataId":"a","content":"1"}`)
+	apply(r, 200, `"accept":["hotfix public/DEFAULT_GROUP/b@2"],`, `{"dataId":"a","content":"1"}`)
 	equal(t, "left", r.names("GET /configs?namespace=*"),
 		[]string{"dev/DEFAULT_GROUP/other", "public/DEFAULT_GROUP/a", "public/DEFAULT_GROUP/adopted", "public/DEFAULT_GROUP/foreign"})
 }

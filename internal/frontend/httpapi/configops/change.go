@@ -53,7 +53,7 @@ func authorOf(x *httpd.Exchange, o *opsv1.ConfigApply) catalog.Author {
 
 // submission returns the submission of changes with the options in o.
 func submission(x *httpd.Exchange, o *opsv1.ConfigApply, changes []catalog.Change) configs.Submission {
-	sub := configs.Submission{Permissions: permissions{x.Caller().Rights()}, IfPlan: o.IfPlan, Namespace: o.Namespace, Request: configs.Request{
+	sub := configs.Submission{Permissions: permissions{x.Caller().Rights()}, IfPlan: o.IfPlan, Request: configs.Request{
 		Changes: changes, Message: o.Message, MessageCode: phrase.CodeOf(o.MessageCode), Syntax: configs.SyntaxRefuse, DryRun: o.DryRun, Adopt: o.Adopt,
 		Author: authorOf(x, o), Accepted: acceptedBy(o),
 	}}
@@ -107,7 +107,7 @@ func (a *API) submit(x *httpd.Exchange, o *opsv1.ConfigApply, sub configs.Submis
 			a.warnOfReleases(&outcome, done)
 		}
 		if caller.MayRead(done.Key) && o.Source == "" {
-			a.noteFolder(&outcome, done, o.Namespace)
+			a.noteFolder(&outcome, done)
 		}
 		answer.Outcomes = append(answer.Outcomes, outcome)
 		answer.Counts[outcome.Change]++

@@ -222,7 +222,7 @@ func (e *keyEditing) attempt() (none opsv1.ConfigOutcome, err error) {
 func (e *keyEditing) publish(options *opsv1.ConfigApply, change catalog.Change, belowList []*keyedit.Error) (none opsv1.ConfigOutcome, _ error) {
 	var found []confirm.Objection
 	for _, edit := range belowList {
-		found = append(found, edit.Objection(configs.Subject(e.target, e.target.Namespace)))
+		found = append(found, edit.Objection(e.target.String()))
 	}
 	open := acceptedBy(options).Open(found)
 	options.DryRun = options.DryRun || len(open) > 0 // it finds the other objections

@@ -119,5 +119,5 @@ func TestKeyEditsBelowListMeetAnObjection(t *testing.T) {
 		t.Errorf("got %q, want the name of the item, and the way out", got)
 	}
 	r.send(200, edit+"&force=true&dryRun=true", body)
-	r.send(200, edit+"&accept=below-list+r.properties:routes.0.uri", body)
+	r.send(200, edit+"&accept=below-list+public/DEFAULT_GROUP/r.properties:routes.0.uri", body)
 }

@@ -38,12 +38,12 @@ func (a *API) warnOfReleases(outcome *opsv1.ConfigOutcome, done *catalog.Outcome
 }
 
 // noteFolder says that a change by hand will stop the applies of a folder.
-func (a *API) noteFolder(outcome *opsv1.ConfigOutcome, done *catalog.Outcome, namespace string) {
+func (a *API) noteFolder(outcome *opsv1.ConfigOutcome, done *catalog.Outcome) {
 	if outcome.Gray != "" || done.Before == nil || done.Before.Sum() == done.Version.Sum() {
 		return
 	}
 	if folder, stops := a.store.Peek(done.Key).StopsApplies(done.Version); stops {
-		notice := configs.FolderNotice(configs.Subject(done.Key, namespace), folder)
+		notice := configs.FolderNotice(done.Key, folder)
 		outcome.Notices = append(outcome.Notices, opsv1.Notice{Text: notice.Text, Code: phrase.Decode[opsv1.Phrase](notice.Code)})
 	}
 }

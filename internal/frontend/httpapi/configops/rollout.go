@@ -84,9 +84,9 @@ func newRolloutRequest(x *httpd.Exchange, o *opsv1.ConfigApply, change catalog.C
 	caller := x.Caller().Lasting()
 	req := &rollouts.Request{
 		Change: change, Plan: rollouts.Plan{Message: o.Message}, Author: authorOf(x, o), Syntax: configs.SyntaxRefuse, DryRun: o.DryRun,
-		IfPlan: o.IfPlan, Namespace: o.Namespace, Permissions: func() configs.Permissions { return permissions{caller.Rights()} },
+		IfPlan: o.IfPlan, Permissions: func() configs.Permissions { return permissions{caller.Rights()} },
 	}
-	if acceptedBy(o).Covers(confirm.Objection{Kind: confirm.Syntax, Subject: configs.Subject(change.Key, o.Namespace)}) {
+	if acceptedBy(o).Covers(confirm.Objection{Kind: confirm.Syntax, Subject: change.Key.String()}) {
 		req.Syntax = configs.SyntaxAccept
 	}
 	for _, pattern := range acceptedBy(o) {
@@ -95,7 +95,7 @@ func newRolloutRequest(x *httpd.Exchange, o *opsv1.ConfigApply, change catalog.C
 	c := &req.Change
 	for _, text := range []*string{
 		&c.Key.Namespace, &c.Key.Group, &c.Key.DataID, &c.Content, &c.DataKey, c.Patch.Type, c.Patch.App, c.Patch.Description, c.Patch.Tags,
-		&req.Message, &req.IfPlan, &req.Author.Source, &req.Namespace,
+		&req.Message, &req.IfPlan, &req.Author.Source,
 	} {
 		if text != nil {
 			*text = strings.Clone(*text)

@@ -41,7 +41,6 @@ func (a *API) seal(x *httpd.Exchange) (any, error) {
 	p.checkSafeguards("dryRun")
 	request := configs.Sealing{
 		Author: authorOf(x, &opsv1.ConfigApply{}), Message: p.text("message"), DryRun: p.boolean("dryRun"), Permissions: permissions{x.Caller().Rights()},
-		Namespace: keyOf(p.Params).Namespace,
 	}
 	accepted, err := opswire.Accept(p.Params)
 	if err := cmp.Or(p.err, err); err != nil {
