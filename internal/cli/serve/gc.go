@@ -1,10 +1,13 @@
 package serve
 
 import (
+	"cmp"
 	"context"
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
+
+	"github.com/KimMachineGun/automemlimit/memlimit"
 
 	"github.com/rollcall-registry/rollcall/internal/budget"
 )
@@ -33,47 +36,94 @@ const (
 	gcRest       = 10 * time.Second
 )
 
+// A burst lasts from a gcQuiet in which gcBurst was allocated until none has followed for gcCalm. With the usual room, the
+// collector would take a fifth of the processor time just when it is shortest, so the heap may grow by gcBurstPercent.
+const (
+	gcBurst        = 24 << 20
+	gcCalm         = 10 * time.Second
+	gcBurstPercent = 100
+)
+
 // gcPercent returns the percentage by which a live heap may grow under a memory limit. Both sizes are in bytes.
 func gcPercent(live, limit uint64) int {
-	onePercent := max(live/100, 1)
-	wanted := max(gcHeadroom/onePercent, gcLeast)
-	room := limit - min(live, limit)
-	allowed := max(room/3/onePercent, gcNearLimit)
-	return int(min(wanted, allowed, gcMost))
+	wanted := max(gcHeadroom/max(live/100, 1), gcLeast)
+	return int(min(wanted, allowedPercent(live, limit), gcMost))
 }
 
-// tuneGC adapts the garbage collector to the live heap until ctx ends, and then
+// allowedPercent returns the percentage by which a memory limit lets a live heap grow.
+func allowedPercent(live, limit uint64) uint64 {
+	room := limit - min(live, limit)
+	return max(room/3/max(live/100, 1), gcNearLimit)
+}
+
+// gcPace decides how far the heap may grow, and when memory is returned to the system.
+type gcPace struct {
+	machine    uint64 // the physical memory in bytes; 0 if that is unknown
+	isBurst    bool
+	burstAt    time.Time // the end of the last gcQuiet in which gcBurst was allocated
+	releasedAt time.Time
+}
+
+// percent is like [gcPercent], but leaves more room in a burst. That room must also fit into the machine, because a
+// process may have no limit.
+func (p *gcPace) percent(live, limit uint64) int {
+	usual := gcPercent(live, limit)
+	if !p.isBurst {
+		return usual
+	}
+	return max(usual, int(min(gcBurstPercent, allowedPercent(live, min(limit, cmp.Or(p.machine, limit))))))
+}
+
+// observe takes the bytes that were allocated in the gcQuiet before now, and those of the heap that are live and spare.
+// It reports whether to return memory to the system. The end of a burst is a reason too, because a large fleet never
+// leaves its server quiet.
+func (p *gcPace) observe(now time.Time, allocated, live, spare uint64) (release bool) {
+	if allocated >= gcBurst {
+		p.burstAt = now
+	}
+	wasBurst := p.isBurst
+	p.isBurst = now.Sub(p.burstAt) < gcCalm
+	isDue := allocated < gcBusy || wasBurst && !p.isBurst
+	release = isDue && spare > max(gcSpare, live/100*gcSpareShare) && now.Sub(p.releasedAt) >= gcRest
+	if release {
+		p.releasedAt = now
+	}
+	return release
+}
+
+// tuneGC adapts the garbage collector to the live heap and to the load until ctx ends, and then
 // restores the previous setting. It is meant for a server process, not for a library.
 func tuneGC(ctx context.Context) {
+	machine, _ := memlimit.FromSystem() // 0 after an error
+	pace := gcPace{machine: machine}
 	heap := newHeapFigures()
 	heap.read()
-	percent := gcPercent(heap.live(), heap.limit())
+	percent := pace.percent(heap.live(), heap.limit())
 	before := debug.SetGCPercent(percent)
 	defer debug.SetGCPercent(before)
 	ticker := time.NewTicker(gcQuiet)
 	defer ticker.Stop()
 	var allocated uint64
-	var released time.Time
 	collected := budget.NextCollection()
 	for {
+		release := false
 		select {
 		case <-ctx.Done():
 			return
 		case <-collected:
 			collected = budget.NextCollection()
 			heap.read()
-			if next := gcPercent(heap.live(), heap.limit()); next != percent {
-				percent = next
-				debug.SetGCPercent(percent)
-			}
 		case now := <-ticker.C:
 			heap.read()
-			isQuiet := heap.allocated()-allocated < gcBusy
-			if isQuiet && heap.spare() > max(gcSpare, heap.live()/100*gcSpareShare) && now.Sub(released) >= gcRest {
-				debug.FreeOSMemory()
-				released = now
-			}
+			release = pace.observe(now, heap.allocated()-allocated, heap.live(), heap.spare())
 			allocated = heap.allocated()
+		}
+		if next := pace.percent(heap.live(), heap.limit()); next != percent {
+			percent = next
+			debug.SetGCPercent(percent)
+		}
+		if release {
+			debug.FreeOSMemory()
 		}
 	}
 }
