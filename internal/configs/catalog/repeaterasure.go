@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/json"
@@ -42,10 +43,13 @@ func (s *state) noteUnrecordedErasures() {
 // RepeatErasures copies a backup to w, without the contents that c has erased since. A configuration of the backup that
 // serves such a content is replaced by the one in c, and its key is returned.
 func (c *Catalog) RepeatErasures(w io.Writer, backup io.Reader) (kept []Key, err error) {
-	c.mu.RLock()
-	hasErasures := len(c.erasures) > 0
-	c.mu.RUnlock()
-	if !hasErasures {
+	var seen bytes.Buffer
+	var first record
+	if err := newRecordReader(io.TeeReader(backup, &seen)).read(&first); err != nil {
+		return nil, fmt.Errorf("read configurations: %w", err)
+	}
+	backup = io.MultiReader(&seen, backup)
+	if first.Catalog != nil && !c.hasErasedSince(first.Catalog.Erasures) {
 		_, err := io.Copy(w, backup)
 		return nil, err
 	}
@@ -60,6 +64,18 @@ func (c *Catalog) RepeatErasures(w io.Writer, backup io.Reader) (kept []Key, err
 	kept = next.repeatErasuresOf(c)
 	next.lastID = max(next.lastID, usedWithoutKeys)
 	return kept, next.Snapshot(Whole)(w)
+}
+
+// hasErasedSince reports whether c has an erasure that a backup lacks.
+func (c *Catalog) hasErasedSince(backup erasures) bool {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	for id, count := range c.erasures {
+		if count > backup[id] {
+			return true
+		}
+	}
+	return false
 }
 
 // repeatErasuresOf changes a catalog that nobody else uses yet.

@@ -74,3 +74,16 @@ func TestRestoreKeepsContentsThatWereNotErased(t *testing.T) {
 		t.Errorf("got %+v", a)
 	}
 }
+
+// The damaged line shows that a backup which has all erasures is copied without being decoded.
+func TestBackupWithAllErasuresIsOnlyCopied(t *testing.T) {
+	c := New()
+	write(t, c, 1, Change{Key: named("a"), Content: "hush"})
+	write(t, c, 2, Change{Key: named("a"), Content: "mended"})
+	eraseVersions(t, c, "a", 1)
+	backup := snapshot(t, c) + "damaged\n"
+	var section strings.Builder
+	if _, err := c.RepeatErasures(&section, strings.NewReader(backup)); err != nil || section.String() != backup {
+		t.Errorf("got %v and\n%s", err, &section)
+	}
+}

@@ -136,20 +136,21 @@ func (l *Log) logSlowRestore() (stop func()) {
 
 // replace installs the verified state in spool, which is size bytes long.
 func (l *Log) replace(n *node, spool *os.File, info BackupInfo, size int64) error {
-	if _, err := spool.Seek(0, io.SeekStart); err != nil {
-		return datadir.Explain("read", spool.Name(), err)
-	}
-	if err := l.fsm.try(bufio.NewReader(spool)); err != nil {
-		return fmt.Errorf("%w: its state cannot be decoded: %w", ErrBadBackup, err)
-	}
 	if l.cfg.BeforeRestore != nil {
 		if err := l.cfg.BeforeRestore(info); err != nil {
 			return err
 		}
 	}
 	snapshot, err := l.fsm.snapshotFromBackup(spool, size)
+	if err == nil {
+		defer l.fsm.decoded.Store(nil)
+		err = l.fsm.decode(bufio.NewReader(io.NewSectionReader(snapshot, 0, snapshot.Size())))
+	}
+	if disk, ok := errors.AsType[*datadir.DiskError](err); ok {
+		return disk
+	}
 	if err != nil {
-		return err
+		return fmt.Errorf("%w: its state cannot be decoded: %w", ErrBadBackup, err)
 	}
 	// A backup has no table of members, so the current table is kept. The commands that produced the backup's data
 	// are unknown, hence the nil list.

@@ -41,6 +41,9 @@ func TestRestoreBackupOnAnotherServer(t *testing.T) {
 	if err != nil || taken != made {
 		t.Fatalf("Restore = %+v, %v, want %+v", taken, err, made)
 	}
+	if n := target.state.decodings.Load(); n != 1 {
+		t.Errorf("the backup was decoded %d times, want once", n)
+	}
 	check := func(r *running, more uint64) {
 		t.Helper()
 		if got := r.state.total(); got != 2000+more || r.state.count("replaced") != 0 {

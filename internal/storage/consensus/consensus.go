@@ -62,8 +62,8 @@ type FSM interface {
 	// goroutine, concurrently with Apply, and is called at most once.
 	Snapshot() (write func(io.Writer) error, err error)
 	// Restore decodes a state that Snapshot wrote, without changing the current one.
-	// The returned function installs it. To verify a backup, Restore is called without
-	// calling install.
+	// The returned function installs it. For a backup, commands may be applied between
+	// the two calls, and install may never be called.
 	Restore(r io.Reader) (install func(), err error)
 }
 

@@ -21,6 +21,8 @@ import (
 
 // counts is a state machine that counts how often each command was applied.
 type counts struct {
+	decodings atomic.Int32 // calls of Restore
+
 	mu     sync.Mutex
 	seen   map[string]uint64
 	last   uint64 // index of the last command
@@ -86,6 +88,7 @@ func (c *counts) Snapshot() (func(io.Writer) error, error) {
 }
 
 func (c *counts) Restore(r io.Reader) (func(), error) {
+	c.decodings.Add(1)
 	if c.refuse != nil {
 		return nil, c.refuse
 	}

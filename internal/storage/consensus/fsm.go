@@ -38,6 +38,8 @@ type raftFSM struct {
 
 	restores    atomic.Uint64 // number of snapshots that have replaced the state
 	loadsBackup atomic.Bool   // [Log.install] runs
+	// decoded installs the state of that backup; see [raftFSM.decode].
+	decoded atomic.Pointer[func()]
 
 	// The progress of a start:
 	replaying atomic.Bool  // [node.replay] runs
@@ -336,8 +338,10 @@ func (m *raftFSM) restore(r io.Reader) error {
 	if err != nil {
 		return err
 	}
-	install, err := m.fsm.Restore(state)
-	if err != nil {
+	var install func()
+	if decoded := m.decoded.Swap(nil); decoded != nil {
+		install = *decoded
+	} else if install, err = m.fsm.Restore(state); err != nil {
 		return err
 	}
 	m.members.replace(head)
@@ -352,11 +356,15 @@ func (m *raftFSM) restore(r io.Reader) error {
 	return nil
 }
 
-// try decodes a snapshot like Restore, without changing the state.
-func (m *raftFSM) try(r io.Reader) error {
+// decode decodes the state of the snapshot that the library will restore next, without changing the present one. The
+// library would panic at a state that cannot be decoded. Restore then installs the result, instead of decoding again.
+func (m *raftFSM) decode(r io.Reader) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	_, err := m.fsm.Restore(r)
+	install, err := m.fsm.Restore(r)
+	if err == nil {
+		m.decoded.Store(&install)
+	}
 	return err
 }
 
