@@ -3,6 +3,8 @@ package secretmask
 import (
 	"slices"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 )
 
 // kind says how surely the name of a key promises a secret.
@@ -33,13 +35,40 @@ const (
 		`field|attribute|issuer|audience|time(?:out)?|expir\w+|ttl|seconds)$`
 )
 
-// hasHint reports whether a name has a part without which no pattern matches.
+// hasHint reports whether a name has a part without which no pattern matches. It runs for each word of a content.
 func hasHint(name string) bool {
-	name = strings.ToLower(name)
-	hints := [...]string{
-		"pass", "pw", "psw", "secret", "token", "key", "credential", "salt", "auth", "cookie", "identity", "ak", "sk", "iv", "sig", "密", "秘", "口令", "私钥",
+	for i := range len(name) {
+		for _, hint := range hintsAt(name[i]) {
+			if hint != "" && len(name)-i >= len(hint) && strings.EqualFold(name[i:i+len(hint)], hint) {
+				return true
+			}
+		}
 	}
-	return slices.ContainsFunc(hints[:], func(hint string) bool { return strings.Contains(name, hint) })
+	return false
+}
+
+// hintsAt returns the hints that may begin with a byte.
+func hintsAt(first byte) [4]string {
+	if first >= utf8.RuneSelf {
+		return [4]string{"密", "秘", "口令", "私钥"}
+	}
+	switch unicode.ToLower(rune(first)) {
+	case 'a':
+		return [4]string{"auth", "ak"}
+	case 'c':
+		return [4]string{"credential", "cookie"}
+	case 'i':
+		return [4]string{"identity", "iv"}
+	case 'k':
+		return [4]string{"key"}
+	case 'p':
+		return [4]string{"pass", "pw", "psw"}
+	case 's':
+		return [4]string{"secret", "salt", "sk", "sig"}
+	case 't':
+		return [4]string{"token"}
+	}
+	return [4]string{}
 }
 
 // classify returns the kind of a key. parent may be empty.
