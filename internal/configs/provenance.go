@@ -85,19 +85,26 @@ func (s *Store) findHotfix(ctx context.Context, sub *Submission, c *catalog.Conf
 	}
 	// Somebody who may only write must not learn the names of keys, or test guesses of single values.
 	readsKeys := s.opts.Keys != nil && sub.Permissions.MayRead(change.Key)
-	found = catalog.FindHotfix(c, source, change, func(typ, content string) (keys catalog.Keys) {
-		if !readsKeys || err != nil {
-			return nil
+	// Parsing is most of the cost. The new content often equals the base, and the search for the author reads the base again.
+	const kept = 3
+	parsed := map[[2]string]catalog.Keys{}
+	found = catalog.FindHotfix(c, source, change, func(typ, content string) catalog.Keys {
+		keys, isParsed := parsed[[2]string{typ, content}]
+		if isParsed || !readsKeys || err != nil {
+			return keys
 		}
 		var cost budget.Cost
 		if s.opts.KeysCost != nil {
 			cost = s.opts.KeysCost(typ, c.Key.DataID, content)
-			cost.Memory *= 2 // the keys of two other contents are kept meanwhile
+			cost.Memory *= 2 // the keys of the other contents are kept meanwhile
 		}
 		err = budget.Compute(ctx, cost, func() error {
 			keys = s.opts.Keys(typ, c.Key.DataID, content)
 			return nil
 		})
+		if len(parsed) < kept {
+			parsed[[2]string{typ, content}] = keys
+		}
 		return keys
 	})
 	return found, err
