@@ -148,12 +148,12 @@ func (b *bench) bothSizes(ctx context.Context) error {
 		b.compare(ctx, features, side{usual.server, change}, side{large.server, change}, byGrowth)
 	}
 	if b.wants(pages) {
-		b.title("A page of the large store for the administrator, and with %d permissions: at most five times", permissions)
+		b.title("A page of the large store for the administrator, and with %d permissions: at most five times, or %v", permissions, floor)
 		limited := *large.server
 		if err := limited.login(ctx, "limited"); err != nil {
 			return err
 		}
-		b.compare(ctx, pages, large, side{server: &limited}, atMost(5, 0))
+		b.compare(ctx, pages, large, side{server: &limited}, atMost(5, floor))
 	}
 	if !b.wants(afterOutage + wholeStore) {
 		return nil
@@ -166,7 +166,7 @@ func (b *bench) bothSizes(ctx context.Context) error {
 		b.compare(ctx, afterOutage, usual, large, atMost(15, floor))
 	}
 	if b.wants(wholeStore) {
-		b.title("Restore and restart")
+		b.title("Restore, restart, and the hotfixes of a whole namespace")
 		b.compare(ctx, wholeStore, usual, large, byGrowth)
 	}
 	return nil

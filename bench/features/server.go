@@ -67,6 +67,7 @@ func (s *server) open(ctx context.Context) (err error) {
 		"password": password,
 		"editor":   "#!/bin/sh\necho 'edited: true' >\"$1\"\n",
 		"template": `{{range instances "app001-s0"}}{{.Address}} {{end}}`,
+		"gateway":  `{{range services "app001-*"}}{{range instances .}}{{.Address}} {{end}}{{end}}`,
 	} {
 		if err := os.WriteFile(filepath.Join(s.dir, name), []byte(content), 0o700); err != nil {
 			return err

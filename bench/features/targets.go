@@ -26,11 +26,17 @@ GET services?limit=20`
 
 	afterOutage = `past --at {before-outage} --different`
 
+	// The last group adds versions, so it must not run earlier. Each configuration of its folder meets a hotfix.
 	wholeStore = `
 + backup {dir}/{i}.backup
   restore --yes {dir}/{i}.backup ! all
   as nacos
-serve ! all`
+serve ! all
++ config export -n n1 --overwrite {dir}/bases
+  + config apply -n n1 --adopt {dir}/bases
+  + config rollback -n n1 --to {before-last}
+  config apply -n n1 --accept hotfix {dir}/bases ! all
+  config apply -n n1 {dir}/bases ! all`
 )
 
 // atMost returns a judge of the factor between the costs.
