@@ -56,6 +56,22 @@ func TestConfigCopy(t *testing.T) {
 	w.run("config copy SHOP/orders A/b --to-group C", exitUsage, "conflicts with")
 }
 
+func TestCopyInStepsSaysHowToGoBack(t *testing.T) {
+	t.Parallel()
+	w := newWorkplace(t)
+	w.run("namespaces add test", exitOK)
+	w.run("namespaces add prod", exitOK)
+	w.pipe("a: 1", "config publish -n prod o.yaml", exitOK)
+	w.pipe("a: 2", "config publish -n test o.yaml", exitOK)
+	l := startProcess(t, Process{Environ: w.environ, GRPCPort: w.grpcPort(), Args: strings.Fields("config watch -n prod o.yaml --listen --ip 127.41.0.1")})
+	l.waitFor("127.41.0.1 fetched o.yaml")
+	got := w.run("config copy -n test o.yaml --to-namespace prod --overwrite-newer --steps 50 --hold 0s --observe 0s --min-listeners 1", exitOK, "to go back")
+	_, hint, _ := strings.Cut(got.stdout+got.stderr, "to go back: rollcall ")
+	hint, _, _ = strings.Cut(hint, "\n")
+	w.run(hint, exitOK)
+	w.run("config get -n prod o.yaml", exitOK, "a: 1")
+}
+
 func TestConfigWatchListens(t *testing.T) {
 	t.Parallel()
 	w := newWorkplace(t)

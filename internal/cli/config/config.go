@@ -174,6 +174,9 @@ func (s *session) name(key opsv1.ConfigKey) string {
 
 // hint returns the command line of a subcommand for a key.
 func (s *session) hint(sub string, key opsv1.ConfigKey, flags []string, operands ...string) string {
+	if within := s.Within(); within != "" && within != key.Namespace { // as for the target of a copy
+		flags = append([]string{"--" + remote.FlagNamespace, key.Namespace}, flags...)
+	}
 	return s.Hint("config "+sub, flags, append([]string{s.name(key)}, operands...)...)
 }
 
