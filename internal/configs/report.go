@@ -62,6 +62,7 @@ func (s *Store) Report(ctx context.Context, q ListenQuery) Report {
 	r := s.localReport(q)
 	if s.opts.Members == nil {
 		r.dropMovedPolls()
+		r.keepFirst(q)
 		return r
 	}
 	self := s.opts.Members.Address()
@@ -69,7 +70,7 @@ func (s *Store) Report(ctx context.Context, q ListenQuery) Report {
 	if !current {
 		r.Missing = append(r.Missing, members.Reply{Server: self, Err: errReportBehind})
 	}
-	question, _ := json.Marshal(q) // it has only strings and numbers
+	question, _ := json.Marshal(reportQuestion{ListenQuery: q, Packed: true}) // it has only strings and numbers
 	for _, reply := range s.opts.Members.Ask(ctx, callListeners, question) {
 		if reply.Stopped {
 			r.Stopped = append(r.Stopped, reply)
@@ -77,7 +78,7 @@ func (s *Store) Report(ctx context.Context, q ListenQuery) Report {
 		}
 		var other Report
 		if reply.Err == nil {
-			reply.Err = json.Unmarshal(reply.Answer, &other)
+			other, reply.Err = unpackReport(reply.Answer)
 		}
 		if reply.Err != nil {
 			r.Missing = append(r.Missing, reply)
@@ -111,7 +112,7 @@ func (r *Report) setMember(member string) {
 
 // answerReport answers the question of another member's [Store.Report].
 func (s *Store) answerReport(ctx context.Context, question []byte) ([]byte, error) {
-	var q ListenQuery
+	var q reportQuestion
 	if err := json.Unmarshal(question, &q); err != nil {
 		return nil, err
 	}
@@ -121,9 +122,14 @@ func (s *Store) answerReport(ctx context.Context, question []byte) ([]byte, erro
 		return nil, errReportBehind
 	}
 	q.Limit = min(max(q.Limit, 1), MaxReported)
-	return json.Marshal(s.localReport(q))
+	r := s.localReport(q.ListenQuery)
+	if q.Packed {
+		return json.Marshal(packReport(r))
+	}
+	return json.Marshal(r)
 }
 
+// localReport returns the first listens of this member, in no order.
 func (s *Store) localReport(q ListenQuery) Report {
 	r := Report{Apps: map[string]Count{}, Releases: map[string]Count{}, CanProbe: true}
 	count := func(counts map[string]Count, name string, n Count) {
@@ -151,7 +157,9 @@ func (s *Store) localReport(q ListenQuery) Report {
 			r.ListenStatuses = append(r.ListenStatuses, h)
 		}
 	})
-	r.keepFirst(q)
+	if len(r.ListenStatuses) > q.Limit {
+		r.keepFirst(q)
+	}
 	if q.ProbedWithin > 0 {
 		probe(r.ListenStatuses, q.ProbedWithin)
 	}
@@ -176,12 +184,25 @@ func (h *ListenStatus) rank() int {
 	return 2
 }
 
+// keepFirst sorts the listens, and drops those beyond the limit. They are large, so it sorts pointers.
 func (r *Report) keepFirst(q ListenQuery) {
-	slices.SortFunc(r.ListenStatuses, func(a, b ListenStatus) int {
-		if q.After != "" {
+	order := make([]*ListenStatus, len(r.ListenStatuses))
+	for i := range order {
+		order[i] = &r.ListenStatuses[i]
+	}
+	slices.SortFunc(order, func(a, b *ListenStatus) int {
+		switch {
+		case q.After != "":
 			return cmp.Compare(a.ClientID, b.ClientID)
+		case a.rank() != b.rank():
+			return cmp.Compare(a.rank(), b.rank())
+		case q.Key.DataID != "" && a.Address != b.Address: // all have the same key
+			return cmp.Compare(a.Address, b.Address)
 		}
-		return cmp.Or(cmp.Compare(a.rank(), b.rank()), compareListens(a, b))
+		return compareListens(*a, *b)
 	})
-	r.ListenStatuses = r.ListenStatuses[:min(len(r.ListenStatuses), q.Limit)]
+	r.ListenStatuses = make([]ListenStatus, min(len(order), q.Limit))
+	for i := range r.ListenStatuses {
+		r.ListenStatuses[i] = *order[i]
+	}
 }

@@ -118,9 +118,10 @@ func (a *API) health(x *httpd.Exchange) (any, error) {
 }
 
 func (a *API) wireReport(r configs.Report, rights *auth.Rights) opsv1.ConfigStatus {
-	status := opsv1.ConfigStatus{Listeners: []opsv1.ConfigListener{}, ConfigCount: opsv1.ConfigCount(r.Count), Apps: wireCounts(r.Apps), Releases: wireCounts(r.Releases)}
+	status := opsv1.ConfigStatus{ConfigCount: opsv1.ConfigCount(r.Count), Apps: wireCounts(r.Apps), Releases: wireCounts(r.Releases)}
+	status.Listeners = make([]opsv1.ConfigListener, len(r.ListenStatuses))
 	for i := range r.ListenStatuses {
-		status.Listeners = append(status.Listeners, a.wireListener(&r.ListenStatuses[i], rights))
+		status.Listeners[i] = a.wireListener(&r.ListenStatuses[i], rights)
 	}
 	status.Unanswered = wireMembers(r.Missing)
 	status.Stopped = wireMembers(r.Stopped)
