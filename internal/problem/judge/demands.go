@@ -186,6 +186,7 @@ func (j *Judge) RecordDemand(next *Demand) bool {
 		return isNoted
 	}
 	d.advance(next, l.last)
+	svc.wakeProviders()
 	return true
 }
 

@@ -19,8 +19,8 @@
 //   - Is a version of a configuration to blame? [Judge.RecordListen] tracks listeners (listens.go). counter.go counts
 //     those that failed after they had fetched a version, and causes.go names the suspects.
 //
-// forget.go bounds the memory, and savedstate.go saves and loads the state. The scenario tests of package detect show
-// the rules at work.
+// forget.go bounds the memory, rest.go spares the work on outages that do not change, and savedstate.go saves and loads
+// the state. The scenario tests of package detect show the rules at work.
 //
 // # Terms for outages
 //

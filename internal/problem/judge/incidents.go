@@ -289,6 +289,7 @@ func (j *Judge) resolve(r *problem.Resolution) {
 	if a == nil || !a.needsRound {
 		return
 	}
+	a.isResting = false
 	a.acceptSize(r.Time)
 	for _, p := range a.Provides {
 		for _, cl := range p.service.Clusters {

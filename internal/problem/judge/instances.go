@@ -44,6 +44,8 @@ type app struct {
 
 	// needsRound is true if a round must look at the application.
 	needsRound bool
+	// isResting is true if a round need not apply the rules to its incident; see rest.go.
+	isResting bool
 	// isForgotten is true once it has left [Judge.apps].
 	isForgotten bool
 	// UsesDubbo is true if it has provided a service of Dubbo, or has listened to one of its rules.
@@ -178,5 +180,5 @@ func (a *app) keptOutAt() string {
 
 // runsWell reports whether an available instance of the application has at least the given uptime.
 func (a *app) runsWell(now, uptime int64) bool {
-	return slices.ContainsFunc(a.Instances, func(inst *instance) bool { return inst.Up && inst.uptime(now) >= uptime })
+	return a.up > 0 && slices.ContainsFunc(a.Instances, func(inst *instance) bool { return inst.Up && inst.uptime(now) >= uptime })
 }

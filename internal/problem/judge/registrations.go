@@ -37,8 +37,11 @@ func (r registration) instance() (inst *instance, isAvailable bool) {
 // Apply records a change of an instance. Changes of one service must come in order.
 func (j *Judge) Apply(c *Change) {
 	r := j.registrationOf(c)
+	if r.cluster == nil {
+		return
+	}
+	defer r.service.wakeProviders()
 	switch {
-	case r.cluster == nil:
 	case c.Kind == registry.InstanceRemoved:
 		j.unregister(r, j.departureOf(c))
 	case c.Kind == registry.WaitChanged:
@@ -165,6 +168,7 @@ func (j *Judge) Sync(now int64, all iter.Seq[*Change]) {
 	}
 	// After Load, the judge has instances and clusters without their registrations.
 	for _, a := range j.apps {
+		a.isResting = false
 		for _, inst := range a.Instances {
 			if inst.Up && inst.available == 0 {
 				j.depart(inst, new(vanished(inst.address())))

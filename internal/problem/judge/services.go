@@ -94,7 +94,7 @@ func (cl *cluster) markEmpty(a *app, d *Departure) {
 	cl.Served = false
 	cl.App = a.Key.Name
 	cl.Last = d
-	a.needsRound = true
+	a.needsRound, a.isResting = true, false
 }
 
 // markServed records that an instance of the cluster has become available.
