@@ -94,12 +94,18 @@ func (f *fleet) wantNoPromotionAfterCrash(got endsResult, frail []*modelProgram)
 	}
 }
 
+// crashLoop returns how long a harmed process runs, and when it is restarted: never, at once, within a hold, or later.
+func (f *fleet) crashLoop() (survives, restartAfter time.Duration) {
+	within, later := randomTime(f.random, time.Second, f.hold), randomTime(f.random, f.hold, 6*f.hold)
+	survives = oneOf(f.random, 10*time.Millisecond, randomTime(f.random, time.Second, f.hold), f.hold-100*time.Millisecond)
+	return survives, oneOf(f.random, 0, 200*time.Millisecond, within, later)
+}
+
 // harmAtSwitch lets the content kill some processes of one application, whenever they have got it.
 func (f *fleet) harmAtSwitch() {
 	app := oneOf(f.random, f.apps...)
 	frail := app[:1+f.random.IntN(len(app))]
-	survives := oneOf(f.random, 10*time.Millisecond, randomTime(f.random, time.Second, f.hold), f.hold-100*time.Millisecond)
-	restartAfter := oneOf(f.random, 0, 200*time.Millisecond, randomTime(f.random, time.Second, f.hold))
+	survives, restartAfter := f.crashLoop()
 	for _, p := range frail {
 		p.survives, p.restartAfter = survives, restartAfter
 	}
@@ -116,11 +122,7 @@ func (f *fleet) harmAtStart() {
 	f.start()
 	model := oneOf(f.random, f.apps...)[0]
 	listens := f.random.IntN(2) == 0
-	longest := f.hold
-	if !listens { // only their ends are seen, so two must fit into a hold
-		longest = f.hold/2 - time.Second
-	}
-	survives, restartAfter := randomTime(f.random, 10*time.Millisecond, longest), randomTime(f.random, 200*time.Millisecond, longest)
+	survives, restartAfter := f.crashLoop()
 	var frail []*modelProgram
 	for range 1 + f.random.IntN(6) {
 		p := f.newProgram(model.cell, model.name)

@@ -142,6 +142,7 @@ type VersionVerdict struct {
 	// does not.
 	Missing int `json:"missing,omitempty"`
 	// Absent counts the same clients from the first moment, whereas Missing allows them 5 s. AbsentClients has the first of them.
+	// For the step of a rollout, it also counts those that have lost their instance, or have started, ended and not come back.
 	Absent        int             `json:"absent,omitempty"`
 	AbsentClients []AwaitedClient `json:"absentClients,omitempty"`
 	// Awaited counts the clients whose instances wait for them to reconnect. It is unknown whether these clients still

@@ -25,6 +25,7 @@ func newStepWorld(t *testing.T) *stepWorld {
 
 func (w *stepWorld) pass(d int64) {
 	w.time += d
+	w.RecordAnswer("run", w.time)
 	w.Round(Moment{Now: w.time, Config: w.catalog.Get})
 }
 
@@ -41,6 +42,11 @@ func (w *stepWorld) publish(content string, rule *catalog.Rule) {
 }
 
 func (w *stepWorld) publishStep() { w.publish("new", &catalog.Rule{Percent: 50}) }
+
+// listen records a client that starts now.
+func (w *stepWorld) listen(ip, app, content string) {
+	w.RecordListen(Listen{Key: w.config.Key, Run: "run", ID: uint64(w.listens), IP: ip, App: app, MD5: catalog.Sum(content), Born: w.time, Since: w.time})
+}
 
 // end records a connection that ends now.
 func (w *stepWorld) end(ip, app, content string, age int64) {
@@ -98,6 +104,56 @@ func TestControlsOfAStep(t *testing.T) {
 			tally := w.tally()
 			if got := fmt.Sprintf("%d ends, %d loops, %d alike", len(tally.Ends), len(tally.Loops), tally.LoopsAlike); got != tt.want {
 				t.Errorf("got %s, want %s", got, tt.want)
+			}
+		})
+	}
+}
+
+func TestStartThatEndsIsAbsent(t *testing.T) {
+	for name, tt := range map[string]struct {
+		app    string // of the start
+		then   func(*stepWorld)
+		absent int
+	}{
+		"it stays away":              {"shop", func(*stepWorld) {}, 1},
+		"for an hour":                {"shop", func(w *stepWorld) { w.pass(hour) }, 1},
+		"it is a job":                {"job", func(*stepWorld) {}, 0},
+		"it is a job without a name": {"", func(*stepWorld) {}, 0},
+		"a provider has no name either": {"", func(w *stepWorld) {
+			w.start("stock", "10.0.0.3")
+			w.listen("10.0.0.3", "", "old")
+		}, 1},
+		"it is back":             {"shop", func(w *stepWorld) { w.listen("10.0.0.9", "shop", "new") }, 0},
+		"it is replaced":         {"shop", func(w *stepWorld) { w.listen("10.0.0.8", "shop", "new") }, 0},
+		"by a control":           {"shop", func(w *stepWorld) { w.listen("10.0.0.8", "shop", "old") }, 1},
+		"by another application": {"shop", func(w *stepWorld) { w.listen("10.0.0.8", "stock", "new") }, 1},
+		"a control ends too":     {"shop", func(w *stepWorld) { w.end("10.0.0.2", "shop", "old", hour) }, 0},
+		"one start replaces one of two": {"shop", func(w *stepWorld) {
+			w.end("10.0.0.7", "shop", "new", second)
+			w.pass(second)
+			w.listen("10.0.0.8", "shop", "new")
+		}, 1},
+		"the return of another is no replacement": {"shop", func(w *stepWorld) {
+			w.end("10.0.0.7", "shop", "new", second)
+			w.pass(second)
+			w.listen("10.0.0.7", "shop", "new")
+		}, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newStepWorld(t)
+			w.listen("10.0.0.1", "shop", "old")
+			w.pass(second)
+			w.publishStep()
+			w.pass(10 * second)
+			w.end("10.0.0.9", tt.app, "new", second)
+			absent := func() int {
+				w.pass(second)
+				return len(w.tallies(w.config.Key, w.watches[w.config.Key], 0)[0].Absent)
+			}
+			absent()
+			tt.then(w)
+			if got := absent(); got != tt.absent {
+				t.Errorf("%d clients are absent, want %d", got, tt.absent)
 			}
 		})
 	}

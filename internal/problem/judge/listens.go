@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
@@ -73,6 +74,8 @@ type clientKey struct{ ip, app string }
 // watch holds the listeners of one configuration, and caches its tallies.
 type watch struct {
 	listens map[listenKey]*Listen
+	// sorted is the result of [watch.inOrder], or nil after a change of listens.
+	sorted []*Listen
 	// attempts holds, for each client, the start times of its last attempts soon after a publication, oldest first. It
 	// is not saved.
 	attempts map[clientKey][]int64
@@ -81,6 +84,19 @@ type watch struct {
 	// tallies has one tally for each live version, as counted at countedAt.
 	tallies   []*Tally
 	countedAt int64
+}
+
+// inOrder returns the listens, sorted so that those of one [sameClient] are adjacent. The caller must not change the slice.
+func (w *watch) inOrder() []*Listen {
+	if w.sorted == nil {
+		w.sorted = slices.SortedFunc(maps.Values(w.listens), func(a, b *Listen) int {
+			if a.IP != b.IP {
+				return strings.Compare(a.IP, b.IP)
+			}
+			return cmp.Or(strings.Compare(a.App, b.App), cmp.Compare(a.Since, b.Since), strings.Compare(a.Run, b.Run), cmp.Compare(a.ID, b.ID))
+		})
+	}
+	return w.sorted
 }
 
 // RecordListen records the state of a listener.
@@ -107,7 +123,7 @@ func (j *Judge) RecordListen(l Listen) {
 	l.InNetwork = l.InNetwork || !isNew && w.listens[key].InNetwork
 	j.updateNetwork(&l)
 	j.linkListen(&l)
-	w.listens[key] = &l
+	w.listens[key], w.sorted = &l, nil
 	w.hasFetchers = w.hasFetchers || l.Changed
 	if l.Changed {
 		j.revision++
@@ -166,6 +182,9 @@ func (j *Judge) sweepWatches() {
 			return isUnwatched || isLongGone
 		})
 		j.listens += len(w.listens)
+		if len(w.sorted) != len(w.listens) {
+			w.sorted = nil
+		}
 		if len(w.listens) == 0 {
 			delete(j.watches, key)
 		}

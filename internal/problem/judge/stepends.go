@@ -17,6 +17,8 @@ import (
 //  2. Each end, and the return after it, begins the hold again, unless a control has ended too. For a client that the
 //     tally counts as failed, it always does.
 //  3. Clients that have only ended at the same moments as half of the controls, and are back, stop no rollout.
+//  4. After an end that begins the hold again, a client is absent until it is back or replaced. That leaves out the
+//     clients that have switched to the content, because the tally and the roll of the step follow those.
 
 const (
 	// churnTime is how long before a rollout a single end of a control may be.
@@ -28,11 +30,12 @@ const (
 // controlEnds says how the controls of one application have ended.
 type controlEnds struct{ once, repeatedly bool }
 
-// countEnds applies the first two rules to the step v of c. It needs the failures of the tally.
-func (n *counter) countEnds(c *catalog.Config, v *catalog.Version, w *watch) {
+// countEnds applies the first two rules to the step v of c, and returns the endings that begin its hold again, the latest
+// first. It needs the failures of the tally.
+func (n *counter) countEnds(c *catalog.Config, v *catalog.Version, w *watch) (counted []*Ending) {
 	t, all := n.tally, n.endings[c.Key]
 	if all == nil || c.Current == nil || n.resolution(c, v) != nil {
-		return
+		return nil
 	}
 	if all.unrecorded >= t.Version.Published {
 		t.ReturnedAt = max(t.ReturnedAt, all.unrecorded)
@@ -76,11 +79,70 @@ func (n *counter) countEnds(c *catalog.Config, v *catalog.Version, w *watch) {
 			t.ReturnedAt = max(t.ReturnedAt, n.replacedAt(e, newest))
 		}
 		hasEnded[e.Name] = true
-		t.Ends = append(t.Ends, end)
+		t.Ends, counted = append(t.Ends, end), append(counted, e)
 		if isLoop && n.Now-e.Repeated >= togetherTime { // or else the ends of the controls may be on their way
 			t.Loops = append(t.Loops, end)
 		}
 	}
+	return counted
+}
+
+// awaitReturns applies the fourth rule to the step v. ends is the result of [counter.countEnds].
+//
+// A job does not come back, so the rule needs an application that listens now or did when the rollout began, and whose
+// clients do not end at a usual age.
+func (n *counter) awaitReturns(v *catalog.Version, ends []*Ending, listens []*Listen) {
+	if len(ends) == 0 {
+		return
+	}
+	t := n.tally
+	byClient, ended := map[clientKey][]*Listen{}, map[clientKey]*Ending{}
+	for _, e := range ends {
+		ended[e.client()] = e
+	}
+	isLasting, starts := map[string]bool{}, map[string][]int64{}
+	for _, l := range listens {
+		client := clientKey{l.IP, l.App}
+		byClient[client] = append(byClient[client], l)
+		isReturn := ended[client] != nil && l.born() > ended[client].First // that replaces no other client
+		for _, name := range n.namesOf(l) {
+			isLasting[name] = isLasting[name] || n.goneAt(l) == 0 || l.born() < t.Version.Published
+			if l.MD5 == v.MD5 && !l.Resumed && !isReturn {
+				starts[name] = append(starts[name], l.born())
+			}
+		}
+	}
+	for _, e := range t.Excused {
+		isLasting[e.App] = isLasting[e.App] && e.Reason != endedAtUsualAge
+	}
+	for _, times := range starts {
+		slices.Sort(times)
+	}
+	for _, e := range slices.Backward(ends) {
+		accountsFor := func(l *Listen) bool {
+			hasSwitched := l.Changed && l.MD5 == v.MD5 && l.Since > e.Born
+			return hasSwitched || n.goneAt(l) == 0 || n.goneAt(l) > e.Last+clockSlack
+		}
+		if !isLasting[e.Name] || slices.ContainsFunc(byClient[e.client()], accountsFor) {
+			continue
+		}
+		times := starts[e.Name]
+		if i, _ := slices.BinarySearch(times, e.Last+1); i < len(times) {
+			t.ReturnedAt, starts[e.Name] = max(t.ReturnedAt, times[i]), times[i+1:]
+			continue
+		}
+		t.Absent = append(t.Absent, AwaitedClient{IP: e.IP, App: e.App, Since: e.Last})
+	}
+}
+
+// namesOf returns the names that an ending of a listener's application may have. If only its instance names the
+// application, a process that ends before it registers has none.
+func (n *counter) namesOf(l *Listen) []string {
+	name, _ := application.OfClient(n.client(l))
+	if name == "" || application.IsName(l.App) {
+		return []string{name}
+	}
+	return []string{name, ""}
 }
 
 // replacedAt returns when the first client of the same application has started after an ending, or 0. Some supervisors give
