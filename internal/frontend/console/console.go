@@ -84,6 +84,10 @@ func (c *Console) home(x *httpd.Exchange) {
 	}
 	x.SetHeader("Vary", "Accept")
 	x.SetHeader("Cache-Control", "no-cache")
+	mayMove := c.offersTLS && x.IsDirectClearText()
+	if mayMove {
+		x.SetHeader("Connection", "rollcall-direct") // web/https.js looks whether it arrives
+	}
 	if !strings.Contains(x.Header("Accept"), "text/html") {
 		x.Answer(200, typeHTML, helpPage)
 		return
@@ -96,7 +100,7 @@ func (c *Console) home(x *httpd.Exchange) {
 	x.SetHeader("Content-Security-Policy", policy)
 	x.SetHeader("Referrer-Policy", "no-referrer")
 	x.SetHeader("Cross-Origin-Opener-Policy", "same-origin")
-	if c.offersTLS && x.IsDirectClearText() {
+	if mayMove {
 		x.Answer(200, typeHTML, b.movingPage)
 		return
 	}

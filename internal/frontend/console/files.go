@@ -36,7 +36,7 @@ type bundle struct {
 	files   map[string]file // by their path below web
 	version string          // of all files together
 	page    []byte
-	// movingPage is the page that moves to HTTPS if the browser has loaded it in clear text.
+	// movingPage is the page that moves to HTTPS if the browser has loaded it in clear text, and no HTTP proxy is in between.
 	movingPage []byte
 }
 

@@ -71,6 +71,7 @@ func TestOtherOrigins(t *testing.T) {
 			for _, mode := range []string{"off", "anonymous", "on"} {
 				t.Run(mode, func(t *testing.T) { testOtherOrigins(visit{t, d}, mode) })
 			}
+			t.Run("move to HTTPS", func(t *testing.T) { testMoveToHTTPS(visit{t, d}) })
 		})
 	}
 }

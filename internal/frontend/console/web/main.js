@@ -8,6 +8,7 @@ import { onForbidden, wasUnavailable } from './api.js'
 import { concealSecrets } from './configs/reveal.js'
 import { finderShortcut } from './finder.js'
 import { banners, problemCount, tools } from './frame.js'
+import { moveToHTTPS } from './https.js'
 import { lasting, t } from './i18n.js'
 import * as live from './live.js'
 import { watchLogout } from './logout.js'
@@ -210,6 +211,7 @@ function stop() {
 
 async function start() {
   try {
+    if (await moveToHTTPS()) return
     while (!await session.readSelf()) await session.login()
   } catch (error) {
     render(fault(error), root)
@@ -241,8 +243,4 @@ async function start() {
 }
 
 onForbidden(session.sessionRenewer)
-if (location.protocol === 'http:' && 'https' in document.documentElement.dataset) {
-  location.replace(`https://${location.hostname}:${location.port || 80}${location.pathname}${location.search}${location.hash}`)
-} else {
-  start()
-}
+start()
