@@ -123,6 +123,7 @@ func TestConsole(t *testing.T) {
 		"seal and show":               testSeal,
 		"replace a sealed value":      testReplaceSealed,
 		"objections to sealed values": testSealedObjections,
+		"sealed values in a search":   testSealedExcerpts,
 		"secrets by name":             testNamedSecrets,
 		"compare with any other":      testCompareWith,
 		"accept a proposal":           testAcceptProposal,

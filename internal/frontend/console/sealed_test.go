@@ -254,3 +254,24 @@ func testSealedObjections(t *testing.T, chromium context.Context) {
 	p.confirm("Copy")
 	f.expectShop(unsealed, unsealed)
 }
+
+// testSealedExcerpts searches for words whose excerpts begin or end within a sealed value.
+func testSealedExcerpts(t *testing.T, chromium context.Context) {
+	f := newShop(t)
+	long := strings.Repeat("hush", 100)
+	f.publish(production, "shop.yaml", fmt.Sprintf("db: {first: 1, pin: %s, last: 2, password: hush}\n", long))
+	f.sealShop("db.pin")
+	p := newTab(t, chromium, f.url(), "status of 403")
+	p.login("nacos")
+	for i, tt := range []struct{ word, begin string }{{"first", `db: {first: 1, pin: `}, {"last", ""}} {
+		if i > 0 {
+			p.click("main button", "Hide secrets")
+		}
+		p.open("#/configs?contents=true&namespace=" + production + "&search=" + tt.word)
+		const shows = `document.querySelector('#configs .data').innerText.replaceAll('"', '') === %q`
+		want := "1: " + tt.begin + sealedLabel + ", last: 2, password: %s}"
+		p.until(shows, fmt.Sprintf(want, mask))
+		p.click("main button", "Show secrets")
+		p.until(shows, fmt.Sprintf(want, "hush"))
+	}
+}
