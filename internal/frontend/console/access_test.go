@@ -304,7 +304,7 @@ func testAccessPage(t *testing.T, chromium context.Context) {
 	p.see("main", "no longer an administrator")
 	p.script(`performance.clearResourceTimings()`)
 	p.until(`performance.getEntriesByType('resource').filter((e) => e.name.includes('/about')).length > 1`)
-	if evaluate[bool](p, `performance.getEntriesByType('resource').some((e) => e.name.includes('/users')) || document.body.innerText.includes('alice')`) {
+	if evaluate[bool](p, `performance.getEntriesByType('resource').some((e) => /users|events/.test(e.name)) || document.body.innerText.includes('alice')`) {
 		t.Error("a demoted administrator's tab keeps the accounts, or asks for them")
 	}
 

@@ -141,7 +141,9 @@ func testVersionDetails(t *testing.T, p *speaker) {
 	p.click(".versions li:last-child .row-action:last-child", "v1")
 	p.see("dialog .difference", p.label("type")+": text → yaml")
 	p.see("dialog .banner.bad", "v1")
-	p.see("dialog", p.label("rollback.keeps"))
+	p.cancel()
+	p.click(".versions li:nth-child(2) .row-action:last-child", "v2")
+	p.see("dialog .kept", p.of("Description stays “new”; v2 had “old”.", "描述仍为“new”；v2 中是“old”。"))
 	p.cancel()
 
 	p.until(`document.querySelector('#namespaces-menu').textContent.includes('prod')`)
@@ -158,20 +160,73 @@ func testVersionDetails(t *testing.T, p *speaker) {
 	p.click("main button", p.label("import"))
 	p.until(`document.querySelector('dialog select[name=namespace]').value === ''`)
 	p.cancel()
+}
 
-	// The answer to a publish is lost.
-	p.open(page)
-	p.edit("a: 1", "a: 2")
+// testLostAnswers publishes in each way, while the answers do not arrive.
+func testLostAnswers(t *testing.T, p *speaker) {
 	p.script(`const send = window.fetch
 		window.fetch = async (url, options) => {
+			const isChange = ['PUT', 'POST'].includes(options?.method) && !String(url).includes('dryRun')
+			if (isChange && window.losesRequests) throw new TypeError('lost')
 			const answer = await send(url, options)
-			if (options?.method === 'PUT' && !String(url).includes('dryRun')) throw new TypeError('lost')
+			if (isChange) throw new TypeError('lost')
 			return answer
 		}`)
-	p.click(".editor button:enabled", p.label("publish.review"))
+	review := func(old, text string) {
+		p.script(`document.getElementById('messages')?.replaceChildren()`)
+		p.edit(old, text)
+		p.click(".editor button:enabled", p.label("publish.review"))
+	}
+	expectFault := func() {
+		p.click("dialog footer button:enabled:last-child", "")
+		p.see("dialog .fault", p.label("unreachable"))
+	}
+	// An equal configuration that has existed before is not the user's.
+	put(t, p.s, "old.yaml", "a: 1")
+	p.open("#/config?dataId=old.yaml")
+	review("", "a: 1")
+	expectFault()
+	p.cancel()
+
+	p.fill("main input[name=dataId]", "a.yaml")
+	review("a: 1", "a: 1")
 	p.submit()
-	p.see("#messages", "v4")
-	expectContent(t, p.s, "dataId=a", "a: 2")
+	p.see("#messages", "v1")
+	p.see("h1", "a.yaml")
+
+	review("a: 1", "a: 2")
+	p.submit()
+	p.see("#messages", "v2")
+	expectContent(t, p.s, "dataId=a.yaml", "a: 2")
+
+	review("a: 2", "a: 3")
+	p.see("dialog select[name=audience]", p.of("Gray release: IP", "灰度发布：按 IP"))
+	p.fill("dialog select[name=audience]", "steps")
+	p.until(`document.querySelector('dialog select[name=hold] option:last-child').text === %q`, p.of("1 hr", "1小时"))
+	p.script(`window.losesRequests = true`)
+	expectFault()
+	p.fill("dialog select[name=audience]", "addresses")
+	p.until(`!document.querySelector('dialog .fault')`)
+	p.fill("dialog [name=rule]", "10.0.0.2, 10.0.0.1")
+	expectFault()
+	p.script(`window.losesRequests = false`)
+	p.submit()
+	p.see("#messages", "v3")
+	p.until(`location.hash.includes('gray=beta')`)
+
+	f := &fleet{t: t, members: []*servertest.Server{p.s}}
+	t.Cleanup(f.running.Wait)
+	for _, ip := range []string{"10.0.0.1", "10.0.0.2"} {
+		f.connect(application{namespace: "public", name: "orders", ip: ip, configs: []string{"old.yaml"}})
+	}
+	p.open("#/config/public/DEFAULT_GROUP/old.yaml")
+	p.see("h1", "old.yaml")
+	p.see(".delivery", "2/2")
+	review("a: 1", "a: 4")
+	p.fill("dialog select[name=audience]", "steps")
+	p.submit()
+	p.see("#messages", p.label("steps.busy"))
+	p.see(".steps.running", "v2")
 }
 
 func testUndoRows(t *testing.T, p *speaker) {

@@ -54,6 +54,7 @@ func TestMessages(t *testing.T) {
 		"obstacles at an address": testAddressObstacles,
 		"details of services":     testServiceDetails,
 		"details of versions":     testVersionDetails,
+		"lost answers":            testLostAnswers,
 		"rows of an undo":         testUndoRows,
 		"ended silence":           testEndedSilence,
 		"first hour":              testFirstHour,

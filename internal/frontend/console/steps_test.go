@@ -95,7 +95,7 @@ func testEndOfSteps(t *testing.T, chromium context.Context) {
 	p.click(".steps button", "Stop")
 	p.confirm("Stop")
 	p.see(".steps.aborted", "has stopped the rollout")
-	p.see(".steps .reason", "Reason: ") // a name at the start would get a capital letter
+	p.see(".steps .reason", "Reason: ")
 	expectContent(t, s, "dataId=orders.yaml", "pool: 10")
 
 	p.click(".steps button", "Edit this content")
@@ -107,6 +107,7 @@ func testEndOfSteps(t *testing.T, chromium context.Context) {
 	p.until(`document.querySelector('dialog [name=message]').value === ''`) // the plan is not what has happened
 	p.confirm("Promote")
 	p.see(".steps.promoted", "promoted it during the step of 10 %")
+	p.until(`getComputedStyle(document.querySelector('.steps .reason'), '::first-letter').textTransform === 'none'`) // case tells users apart
 	expectContent(t, s, "dataId=orders.yaml", "pool: 30")
 
 	f.send("", "POST", "/rollcall/v1/config/rollout", "pool: 40", "dataId=orders.yaml", "steps=10,35", "hold=1h", "message=larger")

@@ -82,7 +82,7 @@ export function exact(ms) {
 
 // lasting formats a duration in its largest unit.
 export function lasting(ms, digits = 1) {
-  if (ms >= 3600e3 && ms < 3 * 3600e3) return `${quantity(ms / 3600e3, 'hour', 0)} ${quantity(ms % 3600e3 / 60e3, 'minute', 0)}`
+  if (ms >= 3600e3 && ms < 3 * 3600e3 && ms % 3600e3 >= 60e3) return `${quantity(ms / 3600e3, 'hour', 0)} ${quantity(ms % 3600e3 / 60e3, 'minute', 0)}`
   for (const [unit, length] of [['day', day], ['hour', 3600e3], ['minute', 60e3], ['second', 1e3]]) {
     if (ms >= length) return quantity(ms / length, unit, ms < 10e3 && unit === 'second' ? digits : 0)
   }

@@ -99,6 +99,8 @@ async function followRights() {
   if (page?.isForbidden) {
     shown = ''
     navigate()
+  } else if (page) {
+    live.follow(page.follow, () => page.refresh(), update)
   }
   page?.refresh()
   update()

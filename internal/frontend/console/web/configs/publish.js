@@ -10,6 +10,7 @@ import { t } from '../i18n.js'
 import { placeOf } from '../namespace.js'
 import { ask, plain, say } from '../ui.js'
 import { textOf } from '../widgets.js'
+import { isInDoubt, resultOf } from './arrival.js'
 import { AddressChooser, splitAddresses } from './audience.js'
 import { authorOf, configLink, messageField, ruleKinds, sourceNotice, versionLabel } from './common.js'
 import { Difference } from './difference.js'
@@ -55,6 +56,8 @@ export function publish(edit, shown) {
   /** @type {Version | undefined} The gray release that the user has agreed to replace. */
   let replaced
   let seen = shown.config // and only beside the gray releases that the user has seen
+  /** @type {number | undefined} For a new configuration, the newest version of its name before the first attempt, or 0. */
+  let namesake
   const watch = new Watch(key, seen?.newest)
   /** @param {() => void} draw */
   const reach = (draw) => {
@@ -68,10 +71,16 @@ export function publish(edit, shown) {
     before = edit.latest
     if (!before?.gray) editedRule = undefined
   }
-  /** Reports whether the server has stored the edit, although no answer has said so. */
-  const hasArrived = async () => {
-    await shown.reload()
-    return !!before && !!edit.latest && edit.latest.version > before.version && edit.latest.content === text && !Object.keys(edit.changedAttributes).length
+  /**
+   * Shows what a refusal is about, and returns the error for the dialog.
+   * @param {Failure} error
+   */
+  const explained = async (error) => {
+    if (error.config?.syntax) edit.showProblem(error)
+    if (!['config-exists', 'config-gone', 'config-version-changed'].includes(error.code ?? '')) return error
+    if (shown.isNew) return new Error(t('config.exists', { name: plain(key.dataId) }))
+    await review()
+    return error
   }
   const chooser = new AddressChooser(key, editedRule?.addresses ?? '')
   /** @param {typeof ruleKinds[number]} chosen */
@@ -88,7 +97,7 @@ export function publish(edit, shown) {
         inSteps = event.target.value === 'steps'
       }}>
       <option value="">${t('audience.all')}</option><option value="steps">${t('audience.steps')}</option>
-      ${ruleKinds.map((k) => html`<option value=${k} ?selected=${k === kind}>${t('gray')}: ${t(`rule.${k}`)}</option>`)}</select></label>
+      ${ruleKinds.map((k) => html`<option value=${k} ?selected=${k === kind}>${t('gray.kind', { kind: t(`rule.${k}`) })}</option>`)}</select></label>
     ${kind ? html`<label>${t(`rule.${kind}`)}${ruleField(kind)}</label>` : nothing}`
   ask({
     title: t('publish.title', { name: plain(key.dataId), namespace: namespaceName(key.namespace) }),
@@ -131,27 +140,19 @@ export function publish(edit, shown) {
       const attributes = before && !starts ? edit.changedAttributes : { ...edit.attributes, type: edit.attributes.type || undefined }
       const condition = { ifPlan: seen?.plan, ifVersion: (starts ? existing : before)?.version ?? 0 }
       const params = { ...key, ...attributes, ...rule, ...condition, message: textOf(form, 'message'), accept }
+      if (shown.isNew) namesake ??= (await watch.read().catch(() => undefined))?.config?.newest ?? 0
+      const sent = { after: namesake ?? condition.ifVersion, content: text, attributes, rule, gray: rule && releaseName(rule) }
+      const lostOutcome = async () => inSteps && await plan.running(params) || resultOf(key, (await watch.read()).config, sent)
+      const request = inSteps ? plan.start(params) : upload('PUT', rule ? 'config/gray' : 'config', params, text)
       /** @type {Partial<Outcome & Rollout>} */
-      let outcome
-      try {
-        outcome = await (inSteps ? plan.start(params) : upload('PUT', rule ? 'config/gray' : 'config', params, text))
-      } catch (e) {
-        const error = /** @type {Failure} */ (e)
-        const isInDoubt = !error.status || error.status === 409 || error.status >= 500
-        if (isInDoubt && !starts && !inSteps && await hasArrived()) {
-          edit.reset(edit.latest?.version)
-          say(t('publish.done', { version: edit.latest?.version }))
-          return true
-        }
-        if (error.config?.syntax) edit.showProblem(error)
-        if (!['config-exists', 'config-gone', 'config-version-changed'].includes(error.code ?? '')) throw error
-        if (shown.isNew) throw new Error(t('config.exists', { name: plain(key.dataId) }))
-        await review()
-        throw error
-      }
+      const outcome = await request.catch(async (/** @type {Failure} */ error) => {
+        const found = isInDoubt(error) && await lostOutcome().catch(() => undefined)
+        if (!found) throw await explained(error)
+        return found
+      })
       edit.reset(starts || inSteps ? undefined : outcome.version)
       if ((outcome.change ?? outcome.state) === 'unchanged') say(t('difference.none'))
-      else say(inSteps ? t(plan.wasRunning ? 'steps.busy' : 'steps.started') : t('publish.done', { version: outcome.version }))
+      else say(outcome.state ? t(plan.wasRunning ? 'steps.busy' : 'steps.started') : t('publish.done', { version: outcome.version }))
       if (shown.isNew || starts) location.hash = configLink(key, { gray: outcome.gray })
       shown.reload()
       return true

@@ -10,8 +10,21 @@ import { placeOf } from '../namespace.js'
 import { plain, say } from '../ui.js'
 import { textOf } from '../widgets.js'
 import { messageField, normalOf, versionLabel } from './common.js'
-import { attributeChanges, Difference } from './difference.js'
+import { Difference } from './difference.js'
 import { Watch } from './watch.js'
+
+/**
+ * Draws the attributes that differ from those of the earlier version. A rollback restores only the content and its format.
+ * @param {Config} normal
+ * @param {Config} earlier
+ */
+function keptAttributes(normal, earlier) {
+  const fields = /** @type {const} */ (['app', 'description', 'tags'])
+  return fields.filter((field) => (normal[field] ?? '') !== (earlier[field] ?? '')).map((field) => {
+    const [now, then] = [normal, earlier].map((v) => plain(v[field] ?? ''))
+    return html`<p class="muted kept">${t('rollback.keeps', { field: t(field), now, then, version: String(earlier.version) })}</p>`
+  })
+}
 
 /**
  * @param {ConfigKey} key
@@ -39,10 +52,9 @@ export function askToRollBack(key, version, known, done) {
       watch.follow(draw)
       const before = { label: normal ? versionLabel(normal) : t('none'), content: normal?.content, attributes: normal }
       const after = { label: versionLabel(earlier), content: earlier.content, attributes: { ...normal ?? earlier, type: earlier.type } }
-      const keepsAttributes = attributeChanges(after, { ...after, attributes: earlier }).length > 0
       return html`${watch.meanwhile()}${difference.render(before, after, earlier.type, draw)}
         ${earlier.warning ? html`<p class="banner bad">${t('rollback.warning', { version, warning: plain(serverText(earlier.warning, earlier.warningCode)) })}</p>` : nothing}
-        <p class="muted">${t('rollback.why')} ${keepsAttributes ? t('rollback.keeps') : nothing}</p>${watch.reach()}${watch.disturbance()}${messageField()}`
+        <p class="muted">${t('rollback.why')}</p>${normal ? keptAttributes(normal, earlier) : nothing}${watch.reach()}${watch.disturbance()}${messageField()}`
     },
     async run(form, ifPlan, _, accept) {
       const outcome = await send('POST', 'config/rollback', { ...key, version, ifPlan, accept, message: textOf(form, 'message') })

@@ -95,7 +95,18 @@ export class StepPlan {
     return this.#send(params)
   }
 
-  /** Whether the server ran this rollout before the dialog has started it. */
+  /**
+   * Returns the rollout with this content and plan if the server runs it, as it does after a start whose answer was lost.
+   * @param {object} params those of the start
+   */
+  async running(params) {
+    const answer = await this.#send({ ...params, ifPlan: undefined, ifVersion: undefined, dryRun: true, accept: '*' }).catch(() => undefined)
+    if (answer?.state !== 'running') return undefined
+    this.#answer = answer
+    return answer
+  }
+
+  /** Whether the server ran this rollout before the dialog's latest request. */
   get wasRunning() {
     return this.#answer?.state === 'running'
   }

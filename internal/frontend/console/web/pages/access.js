@@ -30,7 +30,7 @@ export default function access(_, update) {
     },
   })
   return {
-    follow: { kind: 'account-changed' },
+    get follow() { return self.admin ? { kind: 'account-changed' } : undefined },
     title: () => t('access'),
     refresh: () => reader.now(),
     stop: () => reader.stop(),
