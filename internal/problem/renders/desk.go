@@ -91,13 +91,14 @@ func check(report *opsv1.RenderReport) error {
 	isUnknown := func(f *opsv1.RenderFault) bool {
 		return f != nil && !slices.Contains([]string{opsv1.RenderRefused, opsv1.RenderUnreadable, opsv1.RenderEmpty}, f.Cause)
 	}
+	_, addressErr := netip.ParseAddr(report.Address)
 	var field string
 	switch {
 	case report.File == "" || isOdd(report.File):
 		field = "file"
 	case isOdd(report.Host):
 		field = "host"
-	case report.Address == "" || isOdd(report.Address):
+	case addressErr != nil || isOdd(report.Address):
 		field = "address"
 	case report.Run == "" || isOdd(report.Run):
 		field = "run"
@@ -124,14 +125,11 @@ func (d *Desk) Report(ctx context.Context, from Sender, report *opsv1.RenderRepo
 		return err
 	}
 	r := &record{File: report.File, Host: report.Host, Address: report.Address, Peer: from.From.String(), Run: report.Run, User: from.User, Polls: report.Polls}
-	old := d.cfg.State.get(r.subject())
-	if old != nil && old.User != from.User && !old.Source.isReadableWith(from.Rights) {
-		return errForbidden()
-	}
+	old := d.findPredecessor(r, report.Exit, from.Rights)
 	d.addSources(r, report, from.Rights)
 	isUnread := r.Source == source{}
 	switch {
-	case old == nil && isUnread && len(report.Services)+len(report.Configs) > 0 && report.Exit == "":
+	case old == nil && isUnread && len(report.Services)+len(report.Configs) > 0 && (report.Exit == "" || r.IsNamesake):
 		return errForbidden()
 	case old == nil && (isUnread || report.Exit == opsv1.RenderFailed):
 		return nil // nobody depends on that file yet
@@ -155,6 +153,29 @@ func (d *Desk) Report(ctx context.Context, from Sender, report *opsv1.RenderRepo
 	defer d.mu.Unlock()
 	d.heard[hash(r.subject())] = time.Now()
 	return nil
+}
+
+// findPredecessor returns the record that r replaces, or nil, and sets r.IsNamesake. A sender can name any file and machine. So a
+// command that may not take over the record of another user gets one of its own, and neither can hide the file of the other.
+func (d *Desk) findPredecessor(r *record, exit string, rights *auth.Rights) *record {
+	first := d.cfg.State.get(r.subject())
+	r.IsNamesake = true
+	own := d.cfg.State.get(r.subject())
+	if own != nil && own.Exit != opsv1.RenderStopped || first != nil && !r.mayTakeOver(first, exit, rights) {
+		return own
+	}
+	r.IsNamesake = false
+	return first
+}
+
+// mayTakeOver reports whether r comes from the command of old, perhaps with new credentials. Only that command knows its run.
+// After a restart, the address that the server has seen must tell that it is on the same machine.
+func (r *record) mayTakeOver(old *record, exit string, rights *auth.Rights) bool {
+	if r.User == old.User || r.Run == old.Run {
+		return true
+	}
+	isOnMachine := r.Peer == old.Peer || r.Peer == r.Address
+	return isOnMachine && r.User != auth.AnonymousUser && exit != opsv1.RenderStopped && old.Source.isReadableWith(rights)
 }
 
 func errForbidden() error {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net/netip"
 	"strings"
 	"sync/atomic"
@@ -190,6 +191,98 @@ func TestReportsNeedReadPermission(t *testing.T) {
 	})
 }
 
+// as returns a sender with another user, at an address.
+func (r *rig) as(user, address string) Sender {
+	return Sender{User: user, Rights: r.sender.Rights, From: netip.MustParseAddr(address)}
+}
+
+func TestOtherReadersCannotHideAStaleFile(t *testing.T) {
+	for name, tt := range map[string]struct {
+		user, from string
+		exits      []string
+	}{
+		"another machine":           {"reader", "10.8.8.8", []string{opsv1.RenderStopped, "", opsv1.RenderFailed, opsv1.RenderStopped}},
+		"a stop from the machine":   {"reader", "10.9.9.9", []string{opsv1.RenderStopped}},
+		"no login, on that machine": {auth.AnonymousUser, "10.9.9.9", []string{"", opsv1.RenderStopped}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withRig(t, func(r *rig) {
+				r.send(reportOf("1", "", time.Minute))
+				r.sender = r.as(tt.user, tt.from)
+				for _, cause := range []string{"refused the list of orders", "has stopped reporting"} {
+					for i, exit := range tt.exits {
+						r.send(reportOf(fmt.Sprint(cause, i), exit, 0))
+					}
+					r.want(cause, "")
+					time.Sleep(time.Minute)
+				}
+			})
+		})
+	}
+}
+
+func TestCommandReturnsWithNewCredentials(t *testing.T) {
+	for name, tt := range map[string]struct{ run, from string }{
+		"the same run": {"1", "10.8.8.8"}, "through the same proxy": {"2", "10.9.9.9"}, "from its own address": {"2", "10.0.0.7"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withRig(t, func(r *rig) {
+				r.send(reportOf("1", "", 0))
+				time.Sleep(time.Minute)
+				r.want("has stopped reporting", "")
+				r.sender = r.as("token:next", tt.from)
+				r.send(reportOf(tt.run, "", 0))
+				r.want("", "")
+				r.send(reportOf(tt.run, opsv1.RenderFailed, 0))
+				r.want("exited with an error", "")
+			})
+		})
+	}
+}
+
+func TestFileIsWatchedAlthoughAnotherUserHasNamedItFirst(t *testing.T) {
+	withRig(t, func(r *rig) {
+		proxy := r.sender
+		r.sender = r.as("reader", "10.8.8.8")
+		r.send(reportOf("1", "", 0))
+		if err := r.Report(t.Context(), proxy, reportOf("2", "", time.Minute)); err != nil {
+			t.Fatal(err)
+		}
+		r.send(reportOf("1", "", 0))
+		if list := r.Problems(); len(list) != 1 || !strings.Contains(list[0].Cause.EN, "refused the list") {
+			t.Errorf("got %+v", list)
+		}
+		if err := r.Report(t.Context(), proxy, reportOf("2", "", 0)); err != nil || len(r.Problems()) > 0 {
+			t.Errorf("after the recovery, got %v and %+v", err, r.Problems())
+		}
+	})
+}
+
+func TestEachUserLeavesRoomForTheOthers(t *testing.T) {
+	var s State
+	fill := func(user string) (n int) {
+		for s.put(&record{File: fmt.Sprint(user, n), User: user}) == nil {
+			n++
+		}
+		return n
+	}
+	if err := s.put(&record{File: "stopped", User: "proxy", Exit: opsv1.RenderStopped}); err != nil {
+		t.Fatal(err)
+	}
+	if anonymous, reader := fill(auth.AnonymousUser), fill("reader"); anonymous != 8191 || reader != 4096 || s.get("/:stopped") == nil {
+		t.Errorf("they have got %d and %d records, or have displaced another user's", anonymous, reader)
+	}
+	if n := fill("proxy"); n < 2000 {
+		t.Errorf("the next user has got %d records", n)
+	}
+	if err := s.put(&record{File: "reader0", User: "reader", Stale: fault{Cause: opsv1.RenderRefused}}); err != nil {
+		t.Errorf("a user at the limit cannot report a fault: %v", err)
+	}
+	if err := s.put(&record{File: "reader0", User: "token:next"}); err != nil || s.put(&record{File: "more", User: "reader"}) == nil {
+		t.Errorf("got %v for a takeover, or the former user can add more", err)
+	}
+}
+
 func TestFullTableForgetsOnlyStoppedCommands(t *testing.T) {
 	var s State
 	large := func(n int, exit string) *record {
@@ -225,7 +318,7 @@ func FuzzState(f *testing.F) {
 		}
 		install()
 		_ = restored.Snapshot()(&second)
-		if first.String() != second.String() || s.weight != restored.weight {
+		if first.String() != second.String() || s.weight != restored.weight || !maps.Equal(s.shares, restored.shares) {
 			t.Errorf("got %s, want %s", &second, &first)
 		}
 	})

@@ -13,7 +13,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
+	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -56,6 +56,8 @@ type record struct {
 	Run     string `json:"run"`
 	User    string `json:"user,omitempty"`
 	Polls   bool   `json:"polls,omitempty"`
+	// IsNamesake is true if another user had a record of the same file and machine, which this command could not take over.
+	IsNamesake bool `json:"namesake,omitempty"`
 	// Source is one of the sources of the file. Its readers see the problems that name no other.
 	Source source `json:"source"`
 	// Services has the sorted hashes of the services in the file.
@@ -81,7 +83,13 @@ type fault struct {
 }
 
 // subject identifies the record. Machines may have the same name, and containers on different machines the same address.
-func (r *record) subject() string { return r.Address + "/" + r.Host + ":" + r.File }
+func (r *record) subject() string {
+	subject := r.Address + "/" + r.Host + ":" + r.File
+	if r.IsNamesake {
+		return "by/" + url.PathEscape(r.User) + "/" + subject
+	}
+	return subject
+}
 
 // weight is about the size of the record in bytes, with the longest names.
 func (r *record) weight() int { return 2<<10 + 8*len(r.Services) }
@@ -103,6 +111,7 @@ type State struct {
 	mu      sync.Mutex
 	records map[string]*record // by subject; nil before the first command
 	weight  int
+	shares  map[string]int // the weight by user
 }
 
 func (s *State) get(subject string) *record {
@@ -146,43 +155,72 @@ func (s *State) Apply(data []byte, _ uint64, _ int64) command.Result {
 	return command.Result{Err: fmt.Errorf("unknown command %.64q", e.Name), Unreadable: true}
 }
 
-// put stores a record. To make room, it forgets the commands that were stopped, oldest first.
+// put stores a record. To make room, it forgets the stopped commands of the same user, oldest first.
 func (s *State) put(r *record) error {
 	subject := r.subject()
-	growth := r.weight()
-	if old := s.records[subject]; old != nil {
-		if old.Run == r.Run && old.Exit != "" && old.Exit != exitLost { // it was sent before the last report of its run
-			return nil
-		}
-		growth -= old.weight()
+	old := s.records[subject]
+	if old != nil && old.Run == r.Run && old.Exit != "" && old.Exit != exitLost { // it was sent before the last report of its run
+		return nil
 	}
-	if s.weight+growth > maxWeight {
-		stopped := slices.DeleteFunc(slices.Collect(maps.Keys(s.records)), func(other string) bool {
-			return other == subject || s.records[other].Exit != opsv1.RenderStopped
-		})
+	if !s.hasRoom(r, old) {
+		var stopped []string
+		for other, o := range s.records {
+			if o != old && o.User == r.User && o.Exit == opsv1.RenderStopped {
+				stopped = append(stopped, other)
+			}
+		}
 		slices.SortFunc(stopped, func(a, b string) int {
 			return cmp.Or(cmp.Compare(s.records[a].ExitAt, s.records[b].ExitAt), strings.Compare(a, b))
 		})
-		for ; len(stopped) > 0 && s.weight+growth > maxWeight; stopped = stopped[1:] {
+		for ; len(stopped) > 0 && !s.hasRoom(r, old); stopped = stopped[1:] {
 			s.remove(stopped[0])
 		}
 	}
-	if s.weight+growth > maxWeight {
+	if !s.hasRoom(r, old) {
 		return command.Refusal(command.LimitExceeded, "", "", phrase.New("too-many-renders",
-			"the server already watches %{n}d files of `rollcall render`, and has no room for more; stop the commands that are not needed",
-			"服务端已在监视 rollcall render 的 {n} 个文件，无法再增加。请停止不需要的命令。", len(s.records)))
+			"the server already watches %{n}d files of `rollcall render`, and has no room for more of this user; stop the commands that are not needed",
+			"服务端已在监视 rollcall render 的 {n} 个文件，无法再为该用户增加。请停止不需要的命令。", len(s.records)))
 	}
-	if s.records == nil {
-		s.records = map[string]*record{}
+	if old != nil {
+		s.remove(subject)
 	}
-	s.records[subject] = r
-	s.weight += growth
+	s.add(r)
 	return nil
 }
 
+// hasRoom reports whether r can replace old, which may be nil. A user gets at most as much as stays free for the others, so
+// one alone gets half. Without logins, there are no others.
+func (s *State) hasRoom(r, old *record) bool {
+	growth, share := r.weight(), s.shares[r.User]+r.weight()
+	if old != nil {
+		growth -= old.weight()
+		if old.User == r.User {
+			share -= old.weight()
+		}
+	}
+	if r.User == "" || share <= s.shares[r.User] {
+		share = 0
+	}
+	return s.weight+growth+share <= maxWeight
+}
+
+func (s *State) add(r *record) {
+	if s.records == nil {
+		s.records, s.shares = map[string]*record{}, map[string]int{}
+	}
+	s.records[r.subject()] = r
+	s.weight += r.weight()
+	s.shares[r.User] += r.weight()
+}
+
 func (s *State) remove(subject string) {
-	s.weight -= s.records[subject].weight()
+	r := s.records[subject]
 	delete(s.records, subject)
+	s.weight -= r.weight()
+	s.shares[r.User] -= r.weight()
+	if s.shares[r.User] == 0 {
+		delete(s.shares, r.User)
+	}
 }
 
 // sweep marks runs as lost, and removes old records. If it is late, the next report undoes it.
@@ -234,9 +272,9 @@ func (s *State) Restore(r io.Reader) (install func(), err error) {
 	return func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.records, s.weight = records, 0
+		s.records, s.weight, s.shares = make(map[string]*record, len(records)), 0, map[string]int{}
 		for _, one := range records {
-			s.weight += one.weight()
+			s.add(one)
 		}
 	}, nil
 }
