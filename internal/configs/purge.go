@@ -15,7 +15,7 @@ const (
 	// callPurge is the path of the call that asks another member for its [Remains].
 	callPurge = "config-purge"
 	// purgeWait limits how long an erasure or a sealing waits for the files. The purges continue afterwards.
-	purgeWait = 5 * time.Second
+	purgeWait = 8 * time.Second
 	// purgePause separates two questions to a member whose purge is running.
 	purgePause = 100 * time.Millisecond
 )

@@ -44,6 +44,15 @@ const (
 // that are about to go.
 const purgeSpacing = 200 * time.Millisecond
 
+// A purge writes the whole state twice, so erasures share one. It begins when none has come for purgeQuiet, or after
+// purgeQuietRounds such pauses. Afterwards the member rests for a second for each restBytes of its state, up to maxRest.
+const (
+	purgeQuiet       = time.Second
+	purgeQuietRounds = 3
+	restBytes        = 16 << 20
+	maxRest          = 10 * time.Second
+)
+
 // ErasingFSM is an [FSM] whose state shows that commands have erased data. Releases before v1.4 did not purge after them.
 type ErasingFSM interface {
 	HasErasures() bool
@@ -51,9 +60,11 @@ type ErasingFSM interface {
 
 // purgeState says whether a purge is due. It is safe for concurrent use.
 type purgeState struct {
-	due     atomic.Uint64         // states before this index must leave the files; 0 if no purge is due
-	failure atomic.Pointer[error] // of the latest attempt
-	wake    chan struct{}         // capacity 1; nil if nothing purges
+	due     atomic.Uint64             // states before this index must leave the files; 0 if no purge is due
+	done    atomic.Uint64             // states before this index have left the files
+	restEnd atomic.Pointer[time.Time] // no purge begins earlier; nil before the first
+	failure atomic.Pointer[error]     // of the latest attempt
+	wake    chan struct{}             // capacity 1; nil if nothing purges
 
 	path       string
 	mu         sync.Mutex // held while the file changes
@@ -104,14 +115,38 @@ func (p *purgeState) finish(index uint64) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.due.Load() != index {
+		p.done.Store(index)
 		return nil
 	}
 	p.isRecorded = false
 	if err := datadir.WriteText(p.path, purgeDone); err != nil {
 		return err
 	}
+	p.done.Store(index)
 	p.due.CompareAndSwap(index, 0)
 	return nil
+}
+
+// restLeft returns how long the member still rests from its last purge. It is not positive afterwards.
+func (p *purgeState) restLeft() time.Duration {
+	if end := p.restEnd.Load(); end != nil {
+		return time.Until(*end)
+	}
+	return 0
+}
+
+// gather waits for further erasures that can share the purge that is due. It returns false if ctx ends first.
+func (p *purgeState) gather(ctx context.Context) bool {
+	for range purgeQuietRounds {
+		due := p.due.Load()
+		if !sleep.For(ctx, max(purgeQuiet, p.restLeft())) {
+			return false
+		}
+		if p.due.Load() == due {
+			break
+		}
+	}
+	return true
 }
 
 // noteResult requests a purge if the result of the command at an index asks for one; see [FSM.Apply].
@@ -142,14 +177,17 @@ func (l *Log) keepPurging(ctx context.Context, n *node) {
 		p.request(l.fsm.applied.Load())
 	}
 	for ctx.Err() == nil {
-		due := p.due.Load()
-		if due == 0 {
+		if p.due.Load() == 0 {
 			select {
 			case <-ctx.Done():
 			case <-p.wake:
 			}
 			continue
 		}
+		if !p.gather(ctx) {
+			return
+		}
+		due := p.due.Load()
 		switch err := l.purge(ctx, n, due); {
 		case err == nil:
 			p.failure.Store(nil)
@@ -192,6 +230,8 @@ func (l *Log) purge(ctx context.Context, n *node, index uint64) error {
 	if err := n.logs.file.Scrub(); err != nil {
 		return err
 	}
+	rest := time.Duration(n.snaps.last.Load().size/restBytes) * time.Second
+	l.fsm.purge.restEnd.Store(new(time.Now().Add(min(rest, maxRest))))
 	return l.fsm.purge.finish(index)
 }
 
@@ -244,9 +284,19 @@ func (s *snapshotStore) removeBefore(index uint64) (covered uint64, err error) {
 }
 
 // AwaitPurge waits until this member's files no longer have the data that earlier commands have erased. It returns an error
-// if an attempt has failed, or ctx ends first. A purge continues in the background until it succeeds, even after a restart.
+// if an attempt has failed, or ctx ends first. It does not wait for the end of a rest, so that the next erasure of a script shares
+// the purge. A purge continues in the background until it succeeds, even after a restart.
 func (l *Log) AwaitPurge(ctx context.Context) error {
-	for l.fsm.purge.due.Load() != 0 {
+	p := &l.fsm.purge
+	index := p.due.Load()
+	if rest := p.restLeft(); index != 0 && rest > purgeQuiet {
+		return fmt.Errorf("it has just rewritten its files, and does so again in %v", rest.Round(time.Second))
+	}
+	isDone := func() bool {
+		due := p.due.Load()
+		return index == 0 || due == 0 || due > index && p.done.Load() >= index
+	}
+	for !isDone() {
 		if err := l.PurgeFailure(); err != nil {
 			return err
 		}

@@ -2,10 +2,12 @@ package consensus
 
 import (
 	"bytes"
+	"context"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -104,20 +106,123 @@ func TestPurgeOfAStandaloneServer(t *testing.T) {
 	})
 }
 
-// The snapshots cover the erasure after the first step, so a start no longer applies it.
+// The snapshots cover the erasure after the first of them, so a start no longer applies it.
 func TestPurgeContinuesAfterARestart(t *testing.T) {
-	for step := range keptSnapshots {
+	for step := range 1 + keptSnapshots {
 		synctest.Test(t, func(t *testing.T) {
 			r := start(t, testConfig(t))
 			storeSecret(t, r)
 			r.propose(t, eraseSecret)
-			time.Sleep(time.Duration(step)*purgeSpacing + purgeSpacing/2)
+			time.Sleep(purgeQuiet + time.Duration(step)*purgeSpacing - purgeSpacing/2)
 			if filesWithSecret(r.cfg) == nil {
 				t.Fatal("the purge is already over")
 			}
 			wantPurged(t, restart(t, r))
 		})
 	}
+}
+
+// countSnapshots counts the snapshots that a member writes from now on.
+func countSnapshots(t *testing.T, r *running) (count func() int) {
+	seen := map[string]bool{}
+	look := func() {
+		paths, _ := filepath.Glob(filepath.Join(r.cfg.Dir, snapshotsName, "*[0-9]"))
+		for _, path := range paths {
+			seen[path] = true
+		}
+	}
+	look()
+	before := len(seen)
+	asked := make(chan chan int)
+	go func() {
+		for ticks := time.Tick(purgeSpacing / 4); ; look() {
+			select {
+			case <-ticks:
+			case answer := <-asked:
+				answer <- len(seen) - before
+			case <-t.Context().Done():
+				return
+			}
+		}
+	}()
+	return func() int {
+		answer := make(chan int)
+		asked <- answer
+		return <-answer
+	}
+}
+
+func TestErasuresShareAPurge(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := start(t, testConfig(t))
+		storeSecret(t, r)
+		snapshots := countSnapshots(t, r)
+		var waiting sync.WaitGroup
+		for range 4 {
+			r.propose(t, eraseSecret)
+			waiting.Go(func() {
+				if err := r.AwaitPurge(t.Context()); err != nil || filesWithSecret(r.cfg) != nil {
+					t.Errorf("after the wait, got %v, and the secret is in %v", err, filesWithSecret(r.cfg))
+				}
+			})
+			time.Sleep(700 * time.Millisecond)
+		}
+		waiting.Wait()
+		wantPurged(t, r)
+		if got := snapshots(); got != keptSnapshots {
+			t.Errorf("got %d snapshots, want those of one purge", got)
+		}
+	})
+}
+
+func TestLaterErasuresDoNotHoldUpAnEarlierOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := start(t, testConfig(t))
+		storeSecret(t, r)
+		r.propose(t, eraseSecret)
+		var waiting sync.WaitGroup
+		waiting.Go(func() {
+			ctx, cancel := context.WithTimeout(t.Context(), 4*time.Second)
+			defer cancel()
+			if err := r.AwaitPurge(ctx); err != nil || filesWithSecret(r.cfg) != nil {
+				t.Errorf("after the wait, got %v, and the secret is in %v", err, filesWithSecret(r.cfg))
+			}
+		})
+		for range 50 {
+			time.Sleep(130 * time.Millisecond)
+			r.propose(t, eraseSecret)
+		}
+		waiting.Wait()
+	})
+}
+
+// A script waits for each of its erasures, so they can share a purge only if it is told not to wait.
+func TestLargeStoreRestsBetweenPurges(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it writes 200 MB")
+	}
+	synctest.Test(t, func(t *testing.T) {
+		r := start(t, testConfig(t))
+		r.state.mu.Lock()
+		r.state.seen[strings.Repeat("x", 48<<20)] = 1
+		r.state.mu.Unlock()
+		r.propose(t, eraseSecret)
+		if err := r.AwaitPurge(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		snapshots := countSnapshots(t, r)
+		for range 5 {
+			r.propose(t, secret)
+			r.propose(t, eraseSecret)
+			if err := r.AwaitPurge(t.Context()); err == nil {
+				t.Fatalf("the files count as clean, and the secret is in %v", filesWithSecret(r.cfg))
+			}
+		}
+		time.Sleep(5 * time.Second)
+		if err := r.AwaitPurge(t.Context()); err != nil || filesWithSecret(r.cfg) != nil || snapshots() != keptSnapshots {
+			t.Errorf("got %v and %d snapshots, and the secret is in %v", err, snapshots(), filesWithSecret(r.cfg))
+		}
+	})
 }
 
 func TestFailedPurgeIsReportedAndRepeated(t *testing.T) {
