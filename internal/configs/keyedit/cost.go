@@ -15,11 +15,21 @@ const escapeFactor = 3
 // Memory returns the most memory that [Content.Read] needs.
 func (c Content) Memory() int64 { return syntax.KeysCost(c.Type, c.DataID, c.Text).Memory }
 
+// size returns about the most bytes that an edit writes, without indentation.
+func (e Edit) size() int {
+	size := escapeFactor * (len(e.Key) + len(e.Value))
+	if e.IsSealed {
+		const head = 1 << 10 // it has the name of the configuration
+		size += size/3 + head
+	}
+	return size
+}
+
 // Size returns about the greatest length of target after the edits.
 func (b *Batch) Size(target Content) int64 {
 	size := len(target.Text) + len(b.Source.Text)
 	for _, e := range b.Edits {
-		size += escapeFactor * (len(e.Key) + len(e.Value))
+		size += e.size()
 	}
 	return int64(size)
 }
@@ -49,11 +59,11 @@ func (b *Batch) Compute(ctx context.Context, target Content) (outcome Outcome, e
 	if b.Source != (Content{}) {
 		ofSource = b.Source.Memory()
 	}
-	ofResult := target.Memory() + ofSource
+	ofResult := target.Memory() + ofSource + 2*syntax.Memory(1, len("\r\n")) // the last line may lack its end
 	for _, e := range b.Edits {
 		const deepest, indent = 64, 8 // more levels cannot be added, and wider steps are not seen
 		levels := min(1+strings.Count(e.Key, ".")+strings.Count(e.Key, "["), deepest)
-		size := escapeFactor*(len(e.Key)+len(e.Value)) + levels*levels*indent
+		size := e.size() + levels*levels*indent
 		ofResult += 2 * syntax.Memory(levels+syntax.Items(e.Key+e.Value), size) // once for the parser, and once for the keys
 	}
 	checkGrowth := func(file *syntax.File) error {

@@ -116,6 +116,19 @@ func TestPropertiesKeepTheirWayOfWritingUnicode(t *testing.T) {
 	}
 }
 
+func TestSmallEditsDoNotGrowTooMuch(t *testing.T) {
+	seal := func(string) (string, error) { return "SEALED(v1." + strings.Repeat("x", 900) + ")", nil } // for the longest name
+	for text, edits := range map[string][]Edit{
+		"password: 1":  {{Op: Add, Key: "token", Value: "next"}},
+		"a: 1\nb: 1\n": {{Op: Set, Key: "a", Value: "x", IsSealed: true}, {Op: Set, Key: "b", Value: "y", IsSealed: true}},
+	} {
+		b := &Batch{Edits: edits, Seal: seal}
+		if got, err := b.Compute(t.Context(), yaml(text)); err != nil || int64(len(got.Text)) > b.Size(yaml(text)) {
+			t.Errorf("%q: got %d bytes and %v", text, len(got.Text), err)
+		}
+	}
+}
+
 // sender is a client of a budget.
 type sender string
 
