@@ -9,7 +9,7 @@ import (
 // the records of the requests that may have had it.
 
 const (
-	// ScheduledBackup is the operation of a backup that no person has got.
+	// ScheduledBackup is the operation of a backup that the server has written by itself.
 	ScheduledBackup = "scheduled backup"
 	// maxListed is the number of contents up to which each of an answer has a record of kind [ConfigRead].
 	maxListed = 1000
@@ -26,7 +26,7 @@ func (r *Record) mayHaveHad(namespace string) bool {
 	case !isBulk(e.Kind):
 		return false
 	case e.Kind == BackupMade:
-		return e.Cause.Op != ScheduledBackup
+		return true
 	case strings.HasSuffix(e.Cause.Op, "/rollcall/v1/export"), strings.HasSuffix(e.Cause.Op, "/rollcall/v1/sites/changes"):
 		return true
 	}
@@ -45,5 +45,20 @@ func (r *Record) mayHaveHad(namespace string) bool {
 			return namespace == "" || quoted == strconv.Quote(namespace) || quoted == `"*"` || strings.Contains(rest, "namespace") || strings.Contains(rest, "tenant=")
 		}
 	}
+	return true
+}
+
+// foldBackup counts r in the last of the records, and reports true, if both are scheduled backups in the answer about a configuration.
+// There may be hundreds a day, which would push the people out of that answer.
+func (f *Filter) foldBackup(records []Record, r *Record) bool {
+	isScheduled := func(r *Record) bool { return r.Event.Kind == BackupMade && r.Event.Cause.Op == ScheduledBackup }
+	if f.DataID == "" || len(f.Kinds) > 0 || f.OldestFirst || len(records) == 0 {
+		return false
+	}
+	newer := &records[len(records)-1]
+	if !isScheduled(newer) || !isScheduled(r) {
+		return false
+	}
+	newer.Repeat.Count = max(newer.Repeat.Count, 1) + 1
 	return true
 }

@@ -138,7 +138,7 @@ func (l *Log) query(ctx context.Context, f Filter) (Page, error) {
 		if f.Uncounted != nil {
 			rec.addRepeats(f.Uncounted(rec.Seq), since)
 		}
-		if rec.isWithin(since, until) && f.matches(&rec) {
+		if rec.isWithin(since, until) && f.matches(&rec) && !f.foldBackup(page.Records, &rec) {
 			page.Records = append(page.Records, rec)
 			room -= len(line)
 		}
