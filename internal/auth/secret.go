@@ -72,6 +72,23 @@ func (a *Accounts) checkSecret(role, resource string) error {
 	return nil
 }
 
+// GrantsSecrets reports whether a role or a token has a permission of [KindSecret].
+func (d *Directory) GrantsSecrets() bool {
+	d.mu.RLock()
+	defer d.mu.RUnlock()
+	for _, permissions := range d.permissions {
+		if slices.ContainsFunc(permissions, func(p Permission) bool { return isSecret(p.Resource) }) {
+			return true
+		}
+	}
+	for _, token := range d.tokens {
+		if slices.ContainsFunc(token.Grants, func(g Grant) bool { return isSecret(g.Resource) }) {
+			return true
+		}
+	}
+	return false
+}
+
 // LacksSecret reports whether a user or "token:NAME" exists, and may not open the values that were sealed for a configuration.
 func (d *Directory) LacksSecret(user, namespace, group, dataID string) bool {
 	d.mu.RLock()

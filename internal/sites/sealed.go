@@ -8,12 +8,17 @@ import (
 
 // This file keeps sealed values from followers of v1.4, which would give applications the sealed text.
 
-// checkOpens refuses a follower of v1.4 once a value was sealed. A probe gets no data, and passes.
+// checkOpens refuses a follower of v1.4 once a value was sealed, or a permission for that was granted. A probe gets no data, and passes.
 func (s *Site) checkOpens(req *Request) error {
-	if req.Converted || req.Mode == Probe || len(s.deps.Configs.Keyring().Keys()) == 0 {
+	switch {
+	case req.Converted || req.Mode == Probe:
 		return nil
+	case len(s.deps.Configs.Keyring().Keys()) > 0:
+		return invalid("site %s has sealed values, which site %s could not open for its applications; upgrade all members of %[2]s", s.Name(), req.Site)
+	case s.deps.State.domains.Accounts.GrantsSecrets():
+		return invalid("site %s has permissions for secret/, which site %s does not know; upgrade all members of %[2]s", s.Name(), req.Site)
 	}
-	return invalid("site %s has sealed values, which site %s could not open for its applications; upgrade all members of %[2]s", s.Name(), req.Site)
+	return nil
 }
 
 // CheckFollowersOpen returns an error if a follower of this site may run v1.4. It does not block.

@@ -68,6 +68,16 @@ func TestMembersConvertAlike(t *testing.T) {
 // startFollower starts a standalone server that follows the site at urls, of which primary is a member.
 func startFollower(t *testing.T, binary string, primary *member, urls []string) *member {
 	t.Helper()
+	west := prepareFollower(t, binary, primary, urls)
+	west.startStandalone()
+	west.Await()
+	logIn(t, []*member{west})
+	return west
+}
+
+// prepareFollower is like [startFollower], but does not start the server.
+func prepareFollower(t *testing.T, binary string, primary *member, urls []string) *member {
+	t.Helper()
 	token := filepath.Join(t.TempDir(), "token")
 	if err := os.WriteFile(token, []byte(primary.token), 0o600); err != nil {
 		t.Fatal(err)
@@ -76,9 +86,6 @@ func startFollower(t *testing.T, binary string, primary *member, urls []string) 
 	west.Binary, west.Password = binary, primary.Password
 	west.Env = []string{"ROLLCALL_ADMIN_PASSWORD=" + west.Password}
 	west.Settings = []string{"--auth", "on", "--site", "west", "--follow", strings.Join(urls, ","), "--site-token-file", token}
-	west.startStandalone()
-	west.Await()
-	logIn(t, []*member{west})
 	return west
 }
 
