@@ -50,6 +50,9 @@ func TestRender(t *testing.T) {
 		"folder of HAProxy":        testFolderOfHAProxy,
 		"session":                  testExpiringSession,
 		"first process":            testFirstProcess,
+		"daemon of HAProxy":        testDaemonOfHAProxy,
+		"encodings":                testEncodingsOfTemplates,
+		"paths in metadata":        testPathsInMetadata,
 		"renewals":                 func(t *testing.T, binary string) { testRenewals(t, binary, 0) },
 		"delayed renewals":         func(t *testing.T, binary string) { testRenewals(t, binary, 300*time.Millisecond) },
 		"gateway":                  testGateway,
@@ -173,7 +176,7 @@ func testHAProxyRefusesAReload(t *testing.T, binary string) {
 	s, m := newServer(t, binary), newMachine(t, binary)
 	proxy := servertest.OwnHost() + ":8000"
 	config := func(answer, more string) string {
-		return write(t, m.path("next"), "defaults\n mode http\n timeout client 1s\n timeout connect 1s\n timeout server 1s\nfrontend f\n bind "+proxy+"\n"+more+
+		return write(t, m.path("next"), haproxyDefaults+"frontend f\n bind "+proxy+"\n"+more+
 			" http-request return status 200 content-type text/plain string "+answer+"\n")
 	}
 	s.rollcall("config", "publish", "haproxy.cfg", config("one", ""))
@@ -329,6 +332,73 @@ func testFirstProcess(t *testing.T, binary string) {
 		out, _ := exec.Command(tooltest.Path(t, "ps"), "--ppid", fmt.Sprint(cmd.Process.Pid), "-o", "pid=").Output() // it fails if there are none
 		return len(out) == 0
 	})
+}
+
+// haproxyDefaults begins a configuration of HAProxy.
+const haproxyDefaults = "defaults\n mode http\n timeout client 1s\n timeout connect 1s\n timeout server 1s\n"
+
+// testDaemonOfHAProxy runs the command as the first process, whose children all daemons become. The kernel ends them with it.
+func testDaemonOfHAProxy(t *testing.T, binary string) {
+	s, m := newServer(t, binary), newMachine(t, binary)
+	proxy, haproxy := servertest.OwnHost()+":8000", tooltest.Path(t, "haproxy")
+	cmd := prepare(s.admin, []string{
+		binary, "render", "--config", "haproxy.cfg", "haproxy.cfg", "--check", haproxy + " -c -f '{}'",
+		"--reload", haproxy + " -D -f {} -p haproxy.pid -sf $(cat haproxy.pid)",
+	})
+	cmd.Dir, cmd.SysProcAttr = m.dir, &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWPID}
+	if err := cmd.Start(); err != nil {
+		t.Skip("a PID namespace needs root:", err)
+	}
+	t.Cleanup(func() { _, _ = cmd.Process.Kill(), cmd.Wait() })
+	for _, answer := range []string{"one", "two", "three"} {
+		s.publish("haproxy.cfg", haproxyDefaults+"frontend f\n bind "+proxy+"\n http-request return status 200 content-type text/plain string "+answer+"\n")
+		eventually(t, "HAProxy answers "+answer, func() bool { return fetch("http://"+proxy) == answer })
+	}
+	eventually(t, "the only child is the newest daemon", func() bool {
+		states := strings.Fields(run(t, nil, tooltest.Path(t, "ps"), "--ppid", fmt.Sprint(cmd.Process.Pid), "-o", "stat="))
+		return len(states) == 1 && states[0][0] != 'Z'
+	})
+}
+
+func testEncodingsOfTemplates(t *testing.T, binary string) {
+	s, m := newServer(t, binary), newMachine(t, binary)
+	s.rollcall("register", "--persistent", "orders", usedAddress(t))
+	template := blockOfPage(t, "render.md", "upstream")
+	wide := "\xff\xfe"
+	for _, b := range []byte(strings.ReplaceAll(template, "\n", "\r\n")) {
+		wide += string([]byte{b, 0})
+	}
+	for encoding, text := range map[string]string{"UTF-8 with a mark": "\ufeff" + template, "UTF-16": wide, "GBK": "# \xb6\xa9\xb5\xa5\n" + template} {
+		m.write("orders.tmpl", text)
+		m.write("conf.d/orders.conf", "")
+		render := m.start(s.admin, "rollcall render --once orders.tmpl conf.d/orders.conf --check 'nginx -t'")
+		eventually(t, "the command exits", render.ended)
+		if !render.cmd.ProcessState.Success() || !strings.Contains(m.read("conf.d/orders.conf"), ":8080 weight=100;") {
+			t.Errorf("%s: got %q", encoding, m.read("conf.d/orders.conf"))
+		}
+	}
+}
+
+// testPathsInMetadata makes each proxy answer with the value that it has got.
+func testPathsInMetadata(t *testing.T, binary string) {
+	s, m := newServer(t, binary), newMachine(t, binary)
+	nginx, haproxy := servertest.OwnHost()+":8000", servertest.OwnHost()+":8000"
+	s.rollcall("register", "--persistent", "web", usedAddress(t), "--metadata", "path=/api/web", "--metadata", "odd=/a;return 500;#")
+	const each = `{{range instances "web"}}`
+	m.write("nginx.tmpl", "server { listen "+nginx+"; "+each+`location {{.Meta "path" "/"}} { return 200 {{.Meta "odd" "/default"}}; }{{end}} }`)
+	m.write("haproxy.tmpl", haproxyDefaults+"frontend f\n bind "+haproxy+"\n"+each+
+		` http-request return status 200 content-type text/plain string {{.Meta "odd" "/default"}} if { path_beg {{.Meta "path" "/"}} }{{end}}`+"\n")
+	for _, command := range []string{"nginx.tmpl conf.d/web.conf --check 'nginx -t'", "haproxy.tmpl haproxy.cfg --check 'haproxy -c -f {}'"} {
+		m.start(s.admin, "rollcall render "+command).await(`(?s)metadata "odd": the value is not one word.*updated|updated.*metadata "odd"`)
+	}
+	m.startNginx()
+	m.start(nil, "haproxy -W -db -f haproxy.cfg -p haproxy.pid")
+	for _, proxy := range []string{nginx, haproxy} {
+		awaitAnswer(t, "http://"+proxy+"/api/web", "/default")
+		if got := fetch("http://" + proxy + "/other"); got == "/default" {
+			t.Errorf("%s has a route for everything", proxy)
+		}
+	}
 }
 
 // relay forwards the HTTP port and the gRPC port of a new address to target, and delays each direction.
