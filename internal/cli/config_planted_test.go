@@ -2,8 +2,8 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
-	"context"
 	"encoding/base64"
 	"fmt"
 	"io"
@@ -155,10 +155,10 @@ func TestPlantedPasswordAppearsNowhere(t *testing.T) {
 		"a user": func() string { return sessionOf(t, members[0], "dev") }, "a token": func() string { return token }, "nobody": func() string { return "" },
 	}
 	for _, s := range []*servertest.Server{members[0], west.server} {
-		secrets.callRoutes(t, s, token, http.MethodGet)
+		secrets.callRoutes(t, s, callers["a token"], http.MethodGet)
 	}
 	for name, login := range callers {
-		secrets.callRoutes(t, members[0], login(), http.MethodGet)
+		secrets.callRoutes(t, members[0], login, http.MethodGet)
 		conn := grpctest.Dial(t, members[0].Addr())
 		stream := conn.Open(t)
 		stream.Say(t, grpcv2.ConnectionSetup, `{"labels":{"module":"config"},"abilityTable":{}}`)
@@ -171,20 +171,23 @@ func TestPlantedPasswordAppearsNowhere(t *testing.T) {
 			t.Errorf("over gRPC, %s gets %v", name, got)
 		}
 	}
-	for _, w := range []*workplace{developer, nobody.with("ROLLCALL_TOKEN=" + token), nobody} {
+	for name, w := range map[string]*workplace{"a user": developer, "a token": nobody.with("ROLLCALL_TOKEN=" + token), "nobody": nobody} {
+		w = w.with("HOME=" + filepath.Join(w.dir, "out", "home"))
 		secrets.runCommands(w)
+		secrets.runBesideAnotherServer(w)
+		secrets.runFollower(w, callers[name]())
 	}
 	for _, login := range callers {
 		for _, method := range []string{http.MethodPost, http.MethodPut, http.MethodPatch} {
-			secrets.callRoutes(t, members[0], login(), method)
+			secrets.callRoutes(t, members[0], login, method)
 		}
 	}
 	west.run("sites promote --accept *", exitOK)
 	west.awaitFetch("shop", "shop.yaml", contents[1])
 	for _, login := range callers {
-		secrets.callRoutes(t, members[0], login(), http.MethodDelete)
+		secrets.callRoutes(t, members[0], login, http.MethodDelete)
 	}
-	secrets.callRoutes(t, members[0], token, http.MethodGet)
+	secrets.callRoutes(t, members[0], callers["a token"], http.MethodGet)
 
 	waittest.Until(t, "the sealing is notified", func() bool { return strings.Contains(notifications.String(), "sealed db.password") })
 	for _, s := range servers {
@@ -200,9 +203,10 @@ func TestPlantedPasswordAppearsNowhere(t *testing.T) {
 	secrets.check(t, "a notification", notifications.String())
 }
 
-// callRoutes calls all routes with a method, about the configuration with the password. token may be empty.
-func (p planted) callRoutes(t *testing.T, s *servertest.Server, token, method string) {
+// callRoutes calls all routes with a method, about the configuration with the password. login returns a token, which may be empty.
+func (p planted) callRoutes(t *testing.T, s *servertest.Server, login func() string, method string) {
 	t.Helper()
+	token := login()
 	query := url.Values{}
 	for value, names := range map[string]string{
 		"prod": "namespace namespaceId tenant", "DEFAULT_GROUP": "group groupName", "shop.yaml": "dataId", "DEFAULT_GROUP/shop.yaml": "names",
@@ -221,7 +225,7 @@ func (p planted) callRoutes(t *testing.T, s *servertest.Server, token, method st
 	for line := range strings.Lines(string(readFile(t, "../../server/testdata/access.txt"))) {
 		fields := strings.Fields(line)
 		isRoute := len(fields) >= 3 && fields[0] != "#" && strings.HasPrefix(fields[1], "/")
-		if !isRoute || !strings.Contains(fields[2], method) || strings.HasSuffix(fields[1], "/logout") {
+		if !isRoute || !strings.Contains(fields[2], method) {
 			continue
 		}
 		path := placeholder.ReplaceAllString(fields[1], "prod")
@@ -234,6 +238,9 @@ func (p planted) callRoutes(t *testing.T, s *servertest.Server, token, method st
 			if strings.Contains(answer, "SEALED(v1.") {
 				sealedAnswers++
 			}
+		}
+		if strings.HasSuffix(path, "/logout") {
+			token = login()
 		}
 	}
 	if method == http.MethodGet && token != "" && sealedAnswers < 3 {
@@ -266,7 +273,7 @@ func answerOf(t *testing.T, method, target, token, content string) string {
 	return fmt.Sprint(resp.Header, string(body))
 }
 
-// runCommands runs all commands that ask only this server. Their files go into the folder out.
+// runCommands runs all commands that need only this server. Their files go into the folder out.
 func (p planted) runCommands(w *workplace) {
 	w.t.Helper()
 	lines := []string{
@@ -276,9 +283,11 @@ func (p planted) runCommands(w *workplace) {
 		"config seal shop.yaml db.password --dry-run", "config rollback shop.yaml 1 --dry-run --diff --show-secrets",
 		"config set-key shop.yaml db.password=x --dry-run --diff --show-secrets --accept *", "config delete-key shop.yaml db.password --dry-run --diff",
 		"config import @out/folder --dry-run --diff", "config apply @out/folder --dry-run --diff", "history --config shop.yaml", "config erase shop.yaml 1",
+		"register shop.yaml 127.0.0.1:1", "render --config shop.yaml -", "render --once --config shop.yaml @out/rendered", "render @template -",
 	}
-	// These do not end, start servers, or ask other addresses.
-	lasting := []string{"serve", "bench", "mirror", "import", "render", "watch", "register", "login", "logout", "logs"}
+	w.write("template", `{{key "shop.yaml" "db.password"}}`)
+	// Without arguments, these would not end, or would use addresses that are not the test's. They have their own lines, so none is left out.
+	special := []string{"serve", "bench", "watch", "config watch", "mirror status"}
 	root, err := Commands()
 	if err != nil {
 		w.t.Fatal(err)
@@ -286,10 +295,11 @@ func (p planted) runCommands(w *workplace) {
 	var add func(*cobra.Command, string)
 	add = func(parent *cobra.Command, path string) {
 		for _, cmd := range parent.Commands() {
-			if slices.Contains(lasting, cmd.Name()) {
+			line := path + cmd.Name()
+			if slices.Contains(special, line) {
+				add(cmd, line+" ")
 				continue
 			}
-			line := path + cmd.Name()
 			if path == "config " && cmd.Flags().Lookup("dry-run") != nil {
 				line += " --dry-run"
 			}
@@ -301,23 +311,91 @@ func (p planted) runCommands(w *workplace) {
 		}
 	}
 	add(root, "")
+	p.runLines(w, lines...)
+	for line, awaited := range map[string]string{
+		"config watch shop.yaml --diff --show-secrets": ".", "config watch shop.yaml --listen": ".", "watch": ".",
+		"render --config shop.yaml @out/rendered": "secret/|permission", "register shop.yaml 127.0.0.1:2 --beat": ".",
+	} {
+		p.runUntil(w, line, awaited, func(string) {})
+	}
+	w.write("scenario.yaml", "{name: reads, workloads: [{workload: config-read, protocol: [http, grpc], connections: 1, warmup: 10ms, count: 10}]}")
+	p.runLines(w, "bench --scenario @scenario.yaml --server "+w.server.Addr()+" --grpc "+w.server.Addr())
+}
+
+// runLines runs commands that end by themselves, with and without --json.
+func (p planted) runLines(w *workplace, lines ...string) {
+	w.t.Helper()
 	for _, line := range lines {
 		for _, format := range []string{"", " --json"} {
 			got := run(w.t, Process{Environ: w.environ, Stdin: strings.NewReader(""), GRPCPort: w.grpcPort()}, w.words(line+format)...)
 			p.check(w.t, line+format, got.stdout+got.stderr)
 		}
 	}
-	for _, line := range []string{"config watch shop.yaml --diff --show-secrets", "config watch shop.yaml --listen"} {
-		var output heard
-		ended := make(chan struct{})
-		ctx, interrupt := context.WithCancel(w.t.Context())
-		go func() {
-			defer close(ended)
-			Run(ctx, Process{Args: w.words(line), Environ: w.environ, Stdout: &output, Stderr: &output, GRPCPort: w.grpcPort()})
-		}()
-		waittest.Until(w.t, line+" prints something", func() bool { return output.String() != "" })
-		interrupt()
-		<-ended
-		p.check(w.t, line, output.String())
+}
+
+// runUntil runs a command until it ends, or until its output matches a pattern. In that case, it first calls meanwhile with the output.
+func (p planted) runUntil(w *workplace, line, pattern string, meanwhile func(output string)) {
+	w.t.Helper()
+	l := startProcess(w.t, Process{Args: w.words(line), Environ: w.environ, GRPCPort: w.grpcPort()})
+	output := func() string { return l.stdout.String() + l.stderr.String() }
+	awaited := regexp.MustCompile(pattern)
+	waittest.Until(w.t, line+" prints "+pattern, func() bool { return len(l.code) > 0 || awaited.MatchString(output()) })
+	if len(l.code) == 0 {
+		meanwhile(output())
+	}
+	if got := l.interrupt(); got.code == exitUsage {
+		w.t.Errorf("%s is no valid command: %s", line, got.stderr)
+	}
+	p.check(w.t, line, output())
+}
+
+// runBesideAnotherServer runs the commands that copy between two servers. At the other one, everybody may open everything.
+func (p planted) runBesideAnotherServer(w *workplace) {
+	w.t.Helper()
+	const name = "prod/DEFAULT_GROUP/shop.yaml"
+	differing, other := newWorkplace(w.t), newWorkplace(w.t)
+	differing.pipe("db: {}", "config publish shop.yaml", exitOK)
+	for _, line := range []string{
+		"import --dry-run --overwrite", "import --verify", "mirror --dry-run --both-ways", "mirror resolve " + name, "mirror resolve --keep rollcall " + name,
+	} {
+		p.runLines(w, line+" --from "+differing.server.Addr())
+	}
+	from := " --from " + other.server.Addr()
+	source := " --server " + other.server.Addr() + " --from " + w.server.Addr() + " --namespaces prod"
+	if slices.Contains(w.environ, "ROLLCALL_USER=dev") {
+		source += " --from-user dev --from-password-file @password"
+	}
+	p.runLines(w, "import --history --overwrite --skip accounts,switches"+source)
+	const flags = " --via http --status-listen 127.0.0.1:0"
+	statusAddress := regexp.MustCompile(`asks (127\.0\.0\.1:\d+) for`)
+	const hasTried = `(?s)for the progress.*shop\.yaml`
+	for line, awaited := range map[string]string{
+		"mirror --namespaces prod" + from: "for the progress", "mirror configs --back --namespaces prod" + from: hasTried,
+		"mirror all --back --namespaces prod" + from: hasTried, "mirror configs" + source: hasTried,
+	} {
+		p.runUntil(w, line+flags, awaited, func(output string) {
+			p.runLines(w, "mirror status --status-listen "+statusAddress.FindStringSubmatch(output)[1])
+		})
+	}
+	for _, at := range []*workplace{differing, other} {
+		got := run(w.t, Process{Environ: at.environ}, at.words("config get shop.yaml --open")...)
+		p.check(w.t, "the other server", got.stdout+got.stderr)
+		at.server.Stop(w.t)
+		if found := p.inFiles(at.server.DataDir()); found != "" {
+			w.t.Error(found)
+		}
+	}
+}
+
+// runFollower starts a server that tries to copy the site, with its sealing keys.
+func (p planted) runFollower(w *workplace, token string) {
+	w.t.Helper()
+	w.write("follow-token", cmp.Or(token, "none"))
+	dir := w.t.TempDir()
+	bare := &workplace{t: w.t, dir: w.dir, server: w.server}
+	p.runUntil(bare, "serve --auth off --listen 127.0.0.1:0 --site mine --site-plain-text --site-token-file @follow-token --follow "+w.server.URL()+
+		" --data-dir "+dir, "cannot copy changes", func(string) {})
+	if found := append(planted{"SEALED("}, p...).inFiles(dir); found != "" {
+		w.t.Error(found)
 	}
 }
