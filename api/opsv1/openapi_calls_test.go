@@ -162,7 +162,7 @@ var sections = []struct {
 		},
 		{
 			id: "sealValue", route: "POST /config/sealed-value", summary: "Seal one new value, and publish nothing",
-			params: configKey, body: "NewValue", answer: "SealedValue",
+			params: configKey + " dryRun", body: "NewValue", answer: "SealedValue",
 		},
 		{
 			id: "openConfig", route: "GET /config/opened", summary: "Get a version as applications get it; needs the permission secret/ for its sealed values",

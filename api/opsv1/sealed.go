@@ -39,6 +39,8 @@ type ConfigSealing struct {
 	Remains []ContentRemains `json:"remains,omitempty"`
 	// Objections are those of a dry run.
 	Objections []Objection `json:"objections,omitempty"`
+	// Notices say what the check of the clients' permissions may have missed.
+	Notices []Notice `json:"notices,omitempty"`
 }
 
 // SealedConfig describes what was sealed in one configuration.
@@ -59,7 +61,8 @@ type ContentRemains struct {
 	// Server is the address of a member. A standalone server leaves it out.
 	Server string `json:"server,omitempty"`
 	// Unpurged says why its log and snapshots may still have the content. The server removes it as soon as it can.
-	Unpurged string `json:"unpurged,omitempty"`
+	Unpurged     string  `json:"unpurged,omitempty"`
+	UnpurgedCode *Phrase `json:"unpurgedCode,omitempty"`
 	// Copies has the automatic backups in its data directory, such as before-format-9. They stay until somebody deletes them.
 	Copies []string `json:"copies,omitempty"`
 }
@@ -80,7 +83,7 @@ type NewValue struct {
 
 // SealedValue is the answer of POST /rollcall/v1/config/sealed-value.
 type SealedValue struct {
-	// Text is SEALED(…). For a key, it has the quotes that the value needs.
+	// Text is SEALED(…). For a key, it has the quotes that the value needs. In a dry run it is a stand-in, which only dry runs accept.
 	Text string `json:"text"`
 	// Content is that of the request, with the value in its place.
 	Content string `json:"content,omitempty"`

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	rollcall "github.com/rollcall-registry/rollcall/client"
 	"github.com/rollcall-registry/rollcall/client/configs"
@@ -286,11 +287,61 @@ func TestFollowerOfTheLastReleaseAndSealedValues(t *testing.T) {
 		t.Errorf("a token with the permission: got %+v", got)
 	}
 	w.run("sites forget old", exitOK)
+	w.run("permissions add shop r prod:*:secret/a.yaml", exitOK)
+	if got := pull(); !strings.Contains(got, "has permissions for secret/") {
+		t.Errorf("with only a permission, the follower got %s", got)
+	}
 	w.run("config seal a.yaml p", exitOK)
 	if got := pull(); !strings.Contains(got, "upgrade all members of old") || strings.Contains(got, "SEALED") {
 		t.Errorf("the follower got %s", got)
 	}
 	w.run("config set-key a.yaml p=x --seal", exitOK)
+}
+
+func TestDryRunsOfSealingsChangeNothing(t *testing.T) {
+	t.Parallel()
+	w := newWorkplace(t, withLogin).as("nacos")
+	w.addUser("shop", "*")
+	w.pipe("p: hunter2", "config publish a.yaml", exitOK)
+	const unknown = "does not know all readers"
+	w.run("config seal a.yaml p --dry-run", exitOK, "would seal", unknown)
+	w.run("config set-key a.yaml p=x --seal --dry-run", exitDiffers, "+p: SEALED(", unknown)
+	post := func(path, body string) string {
+		return answerOf(t, http.MethodPost, w.server.URL()+"/rollcall/v1"+path, sessionOf(t, w.server, "nacos"), body)
+	}
+	const edits = `{"edits": [{"op": "set", "key": "p", "value": "x", "seal": true}]}`
+	if got := post("/config/keys?namespace=prod&dataId=a.yaml&dryRun=true", edits); !strings.Contains(got, `"updated"`) {
+		t.Errorf("the route answers %s", got)
+	}
+	w.awaitFetch("shop", "a.yaml", "p: hunter2")
+	if got := run(t, Process{Environ: w.environ}, w.words("config set-key a.yaml p=x --seal --dry-run")...); !strings.Contains(got.stderr, "cannot-open") {
+		t.Errorf("the dry run lacks the objection: %+v", got)
+	}
+	if got := post("/sites/changes?site=old&cluster=1&mode=pull", ""); !strings.Contains(got, "hunter2") {
+		t.Errorf("a follower of v1.4 gets %s", got)
+	}
+}
+
+func TestRolloutOfAFirstSealedValueWarnsOfUnknownReaders(t *testing.T) {
+	t.Parallel()
+	admin := newWorkplace(t, withLogin).as("nacos")
+	admin.addUser("shop", "prod:*:*", "prod:*:secret/shop.yaml")
+	admin.pipe("p: hunter2", "config publish shop.yaml", exitOK)
+	admin.startShop("127.24.1.1", rollcall.GRPC)
+	admin.startShop("127.24.1.2", rollcall.GRPC)
+	admin.awaitOutput("config status shop.yaml", "Up to date: 2 of 2")
+	const line, unknown = "config set-key shop.yaml p=next --seal --steps 50% --hold 0s", "does not know all readers"
+	admin.run(line, exitOK, "promoted", unknown)
+	if got := admin.run(line, exitOK, "promoted"); strings.Contains(got.stderr, unknown) {
+		t.Errorf("a replaced value needs no further permission, but got\n%s", got.stderr)
+	}
+
+	admin.pipe("p: hunter2", "config publish shop.yaml --accept unseals", exitOK)
+	content := "p: " + admin.pipe("last", "config seal shop.yaml p --value-file -", exitOK).stdout
+	target := admin.server.URL() + "/rollcall/v1/config/rollout?namespace=prod&dataId=shop.yaml&steps=50&hold=1h"
+	if got := answerOf(t, http.MethodPost, target, sessionOf(t, admin.server, "nacos"), content); !strings.Contains(got, unknown) {
+		t.Errorf("a rollout in the server answers %s", got)
+	}
 }
 
 func TestSealingAndErasingNameAMemberThatIsDown(t *testing.T) {
@@ -351,6 +402,23 @@ func TestWhoHasSeenItIncludesExportsAndBackups(t *testing.T) {
 	}
 	if got := admin.run("history -n test --config small", exitOK, "stranger", "keeper"); strings.Contains(got.stdout, "exporter") {
 		t.Errorf("the answer has a large export of another namespace:\n%s", got.stdout)
+	}
+}
+
+func TestWhoHasSeenItIncludesScheduledBackups(t *testing.T) {
+	t.Parallel()
+	folder := t.TempDir()
+	w := newWorkplace(t, func(c *server.Config) { c.Backups.To, c.Backups.Interval = folder, time.Second })
+	w.pipe("p: 1", "config publish db.yaml", exitOK)
+	published := 0
+	waittest.Until(t, "there are four backups", func() bool {
+		published++
+		w.pipe(fmt.Sprint("n: ", published), "config publish other.yaml", exitOK)
+		return strings.Count(w.run("history --config db.yaml --kind backup-made", exitOK).stdout, "scheduled backup") >= 4
+	})
+	got := w.run("history --config db.yaml --limit 3", exitOK, folder, " times)", "config changed")
+	if strings.Count(got.stdout, "scheduled backup") > 2 { // one may be older than the publish
+		t.Errorf("the backups crowd the answer:\n%s", got.stdout)
 	}
 }
 

@@ -31,7 +31,7 @@ const (
 
 // recentReads remembers who has read what. Time is counted in periods, so that a read needs no clock.
 type recentReads struct {
-	period atomic.Uint32
+	period atomic.Uint32 // counts from the start of the server
 	mu     sync.Mutex
 	last   map[userRead]uint32 // the period of the last read
 }
@@ -90,6 +90,8 @@ type dependents struct {
 	Users []string `json:"users,omitempty"`
 	// Mirror is the address of a mirror that copies the configuration.
 	Mirror string `json:"mirror,omitempty"`
+	// IsPartial is true if Users may lack recent readers, because a member does not remember the whole of readDuration.
+	IsPartial bool `json:"partial,omitempty"`
 }
 
 // clientsOf returns the dependents of each arrival at all members, with sorted users, and the members that have not answered.
@@ -113,7 +115,10 @@ func (s *Store) clientsOf(ctx context.Context, arrivals []arrival) (all []depend
 			silent = append(silent, reply)
 		}
 		for i := range min(len(all), len(more)) {
-			all[i] = dependents{append(all[i].Users, more[i].Users...), cmp.Or(all[i].Mirror, more[i].Mirror)}
+			all[i] = dependents{append(all[i].Users, more[i].Users...), cmp.Or(all[i].Mirror, more[i].Mirror), all[i].IsPartial || more[i].IsPartial}
+		}
+		for i := range all {
+			all[i].IsPartial = all[i].IsPartial || reply.Stopped
 		}
 	}
 	for i := range all {
@@ -137,6 +142,7 @@ func (s *Store) localDependents(audiences []audience) []dependents {
 	for read := range s.recentReads.last {
 		readers[read.config] = append(readers[read.config], read.user.Value())
 	}
+	isPartial := s.recentReads.period.Load() < uint32(readDuration/readPeriod) || len(s.recentReads.last) >= maxReads
 	s.recentReads.mu.Unlock()
 	all := make([]dependents, len(audiences))
 	for i, a := range audiences {
@@ -144,6 +150,7 @@ func (s *Store) localDependents(audiences []audience) []dependents {
 		// Nothing tells whether a rule would select a client that has only read.
 		if c := s.catalog.Get(a.Key); c != nil && a.Gray.MaySelect(a.Key, &catalog.Client{}) {
 			all[i].Users = append(all[i].Users, readers[c.ID]...)
+			all[i].IsPartial = isPartial
 		}
 	}
 	return all

@@ -109,10 +109,14 @@ func (l *Listener) storedMD5(e *entry, stated catalog.MD5) catalog.MD5 {
 	if ring == nil {
 		return stated
 	}
-	by := l.opener
-	if e.flags&refused != 0 {
-		by = nil
-	}
 	c := l.store.catalog.Get(e.topic.key())
-	return c.StoredMD5(stated, c.Choose(&l.client), ring, by)
+	return c.StoredMD5(stated, c.Choose(&l.client), ring, e.opener())
+}
+
+// opener returns nil for a refused entry. The caller holds the table's lock.
+func (e *entry) opener() catalog.Opener {
+	if e.flags&refused != 0 {
+		return nil
+	}
+	return e.listener.opener
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/base/sleep"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 )
 
 // This file finds out whether erased or sealed contents have left the files of all members.
@@ -25,12 +26,15 @@ type Remains struct {
 	// Server is the address of a member. It is empty for a standalone server.
 	Server string `json:"-"`
 	// Unpurged says why its log and snapshots may still have the content. The server removes it as soon as it can.
-	Unpurged string `json:"unpurged,omitempty"`
+	Unpurged     string      `json:"unpurged,omitempty"`
+	UnpurgedCode phrase.Code `json:"unpurgedCode,omitempty"`
 	// IsRunning is true if the purge has not ended yet.
 	IsRunning bool `json:"running,omitempty"`
 	// Copies has the paths of the automatic backups in its data directory, which stay.
 	Copies []string `json:"copies,omitempty"`
 }
+
+func (r *Remains) setUnpurged(why phrase.Phrase) { r.Unpurged, r.UnpurgedCode = why.Text, why.Code }
 
 // AwaitPurges waits for a few seconds until erased and sealed contents have left the files of all members. It returns
 // those members that may have something left.
@@ -51,7 +55,7 @@ func (s *Store) AwaitPurges(ctx context.Context) []Remains {
 				reply.Err = json.Unmarshal(reply.Answer, &r)
 			}
 			if reply.Err != nil {
-				r.Unpurged = "it did not answer: " + reply.Err.Error()
+				r.setUnpurged(phrase.New("purge-unanswered", "it did not answer: %{cause}v", "它没有响应：{cause}", phrase.Of(reply.Err)))
 			}
 			if r.IsRunning && mayRepeat {
 				isRunning = true
@@ -73,7 +77,8 @@ func (s *Store) answerPurge(ctx context.Context, _ []byte) ([]byte, error) {
 	isCurrent := s.Sync(ctx)
 	r := s.localRemains(ctx)
 	if !isCurrent {
-		r.Unpurged, r.IsRunning = "it has replication lag", true
+		r.setUnpurged(phrase.New("purge-behind", "it has replication lag", "它的数据复制有延迟"))
+		r.IsRunning = true
 	}
 	return json.Marshal(r)
 }
@@ -81,7 +86,8 @@ func (s *Store) answerPurge(ctx context.Context, _ []byte) ([]byte, error) {
 func (s *Store) localRemains(ctx context.Context) (r Remains) {
 	if s.opts.AwaitPurge != nil {
 		if err := s.opts.AwaitPurge(ctx); err != nil {
-			r.Unpurged, r.IsRunning = err.Error(), ctx.Err() != nil
+			r.setUnpurged(phrase.Of(err))
+			r.IsRunning = ctx.Err() != nil
 		}
 	}
 	if s.opts.AutomaticBackups != nil {

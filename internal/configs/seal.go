@@ -49,23 +49,7 @@ func (s *Store) checkSealable(key catalog.Key) error {
 // SealValue returns a sealed value that holds a text. The caller checks that its user may write the key, which is canonical.
 // Unless that user may also open the value, the text must have no line break, so that it cannot hide another key from a reviewer.
 func (s *Store) SealValue(ctx context.Context, key catalog.Key, text string, by catalog.Opener) (string, error) {
-	invalid := func(why phrase.Phrase) error { return command.Refusal(command.InvalidArgument, "value", "", why) }
-	switch {
-	case isBlank(text) || !utf8.ValidString(text):
-		return "", invalid(phrase.New("seal-value-blank", "the value to seal is blank or not UTF-8", "要密封的值为空白，或不是 UTF-8 编码。"))
-	case strings.Contains(text, sealed.Prefix):
-		return "", invalid(phrase.New("seal-value-sealed", "the value is sealed already, and applications would get its sealed text", "该值已经是密封值。"))
-	case strings.ContainsAny(text, "\r\n\u0085\u2028\u2029") && !by.MayOpen(key.Namespace, key.Group, key.DataID):
-		return "", invalid(phrase.New("seal-value-lines", "the value has a line break, so sealing it needs the permission to open the sealed values of %{name}s",
-			"该值包含换行符，密封它需要有打开 {name} 的密封值的权限。", key))
-	}
-	if err := s.CheckCurrent(ctx); err != nil {
-		return "", err
-	}
-	if err := s.CheckSealing(); err != nil {
-		return "", err
-	}
-	if err := s.checkSealable(key); err != nil {
+	if err := s.checkNewValue(ctx, key, text, by); err != nil {
 		return "", err
 	}
 	ring, err := s.sealingRing(ctx)
@@ -73,6 +57,39 @@ func (s *Store) SealValue(ctx context.Context, key catalog.Key, text string, by 
 		return "", err
 	}
 	return ring.Seal(sealed.Name(key), text), nil
+}
+
+// PreviewValue is a dry run of [Store.SealValue], so it creates no key. It returns a stand-in of the same size, which does not hold
+// the text. Only dry runs of writes accept that.
+func (s *Store) PreviewValue(ctx context.Context, key catalog.Key, text string, by catalog.Opener) (string, error) {
+	if err := s.checkNewValue(ctx, key, text, by); err != nil {
+		return "", err
+	}
+	ring, err := (*sealed.Ring)(nil).With(sealed.PreviewKey())
+	if err != nil {
+		return "", err
+	}
+	return ring.Seal(sealed.Name(key), strings.Repeat("x", len(text))), nil
+}
+
+func (s *Store) checkNewValue(ctx context.Context, key catalog.Key, text string, by catalog.Opener) error {
+	invalid := func(why phrase.Phrase) error { return command.Refusal(command.InvalidArgument, "value", "", why) }
+	switch {
+	case isBlank(text) || !utf8.ValidString(text):
+		return invalid(phrase.New("seal-value-blank", "the value to seal is blank or not UTF-8", "要密封的值为空白，或不是 UTF-8 编码。"))
+	case strings.Contains(text, sealed.Prefix):
+		return invalid(phrase.New("seal-value-sealed", "the value is sealed already, and applications would get its sealed text", "该值已经是密封值。"))
+	case strings.ContainsAny(text, "\r\n\u0085\u2028\u2029") && !by.MayOpen(key.Namespace, key.Group, key.DataID):
+		return invalid(phrase.New("seal-value-lines", "the value has a line break, so sealing it needs the permission to open the sealed values of %{name}s",
+			"该值包含换行符，密封它需要有打开 {name} 的密封值的权限。", key))
+	}
+	if err := s.CheckCurrent(ctx); err != nil {
+		return err
+	}
+	if err := s.CheckSealing(); err != nil {
+		return err
+	}
+	return s.checkSealable(key)
 }
 
 // Sealing asks to seal parts of stored contents.
@@ -117,6 +134,8 @@ type Sealed struct {
 	Duplicates []catalog.Duplicate
 	Objections []confirm.Objection // of a dry run
 	Remains    []Remains
+	// HasUnknownReaders is true if [UnknownReadersNotice] applies.
+	HasUnknownReaders bool
 }
 
 // SealedConfig describes what was sealed in a configuration.
@@ -189,10 +208,11 @@ func (s *Store) trySeal(ctx context.Context, r *Sealing) (result Sealed, err err
 			return result, err
 		}
 	}
-	objections, err := s.objectionsToSealing(ctx, changed)
+	objections, hasUnknownReaders, err := s.objectionsToSealing(ctx, changed)
 	if err != nil {
 		return result, err
 	}
+	result.HasUnknownReaders = hasUnknownReaders
 	if r.DryRun {
 		result.Objections = objections
 	} else if err := confirm.Check(objections, r.Accepted); err != nil {
@@ -302,7 +322,7 @@ func (s *Store) checkSealed(ctx context.Context, c *catalog.Config, change catal
 }
 
 // objectionsToSealing also refuses a configuration that a mirror is copying.
-func (s *Store) objectionsToSealing(ctx context.Context, changed []SealedConfig) ([]confirm.Objection, error) {
+func (s *Store) objectionsToSealing(ctx context.Context, changed []SealedConfig) (_ []confirm.Objection, hasUnknownReaders bool, _ error) {
 	var arrivals []arrival
 	for _, c := range changed {
 		own := []sealed.Name{sealed.Name(c.Before.Key)}
@@ -317,13 +337,13 @@ func (s *Store) objectionsToSealing(ctx context.Context, changed []SealedConfig)
 	clients, silent := s.clientsOf(ctx, arrivals)
 	for i, a := range arrivals {
 		if clients[i].Mirror != "" {
-			return nil, command.Refusal(command.InvalidArgument, "", "", phrase.New("seal-mirrored",
+			return nil, false, command.Refusal(command.InvalidArgument, "", "", phrase.New("seal-mirrored",
 				"the mirror at %{address}s is copying %{name}s, and Nacos cannot open sealed values; seal it after the move, when the mirror has stopped",
 				"{address} 上的同步任务正在复制 {name}，而 Nacos 无法打开密封值。请在迁移完成、同步任务停止后再密封。", clients[i].Mirror, a.Key))
 		}
 	}
 	all, _ := checkObjections(s.cannotOpen(arrivals, clients, silent), nil)
-	return confirm.Accepted{}.Open(all), nil // each once
+	return confirm.Accepted{}.Open(all), len(s.unknownReaders(arrivals, clients)) > 0, nil // each once
 }
 
 func (s *Store) commitSeal(ctx context.Context, r *Sealing, changed []SealedConfig) error {

@@ -380,6 +380,52 @@ func TestCannotOpenNamesListenersAndRecentReaders(t *testing.T) {
 	})
 }
 
+func TestUnknownReadersForADayAfterTheStart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		opts := vaultOptions()
+		opts.Accounts = openers{}
+		v := newVault(t, opts, "a.yaml", "p: hunter2")
+		fresh := catalog.Key{Namespace: "prod", Group: "G", DataID: "new.yaml"}
+		for _, want := range []bool{true, false} {
+			time.Sleep(23 * time.Hour)
+			sealing := v.sealing(places.Selection{Keys: []string{"p"}})
+			sealing.DryRun = true
+			if got, err := v.Seal(t.Context(), sealing); err != nil || got.HasUnknownReaders != want {
+				t.Errorf("the sealing: got %v, %v, want %v", got.HasUnknownReaders, err, want)
+			}
+			content := "p: " + v.value("next")
+			r := configs.Request{Changes: []catalog.Change{{Key: v.key, Content: content}, {Key: fresh, Content: content}}, DryRun: true}
+			r.UnknownReaders = map[catalog.Key]bool{}
+			if _, err := v.Write(t.Context(), r); err != nil || r.UnknownReaders[v.key] != want || r.UnknownReaders[fresh] {
+				t.Errorf("the publish: got %v, %v, want %v", r.UnknownReaders, err, want)
+			}
+		}
+	})
+}
+
+func TestOnlyDryRunsAcceptAStandIn(t *testing.T) {
+	v := newVault(t, vaultOptions(), "a.yaml", "p: hunter2")
+	for keys := range 2 {
+		standIn, err := v.PreviewValue(t.Context(), v.key, "next", opens{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, isDryRun := range []bool{true, false} {
+			_, err := v.Write(t.Context(), configs.Request{Changes: []catalog.Change{{Key: v.key, Content: "p: " + standIn}}, DryRun: isDryRun})
+			if (err == nil) != isDryRun {
+				t.Errorf("dry run %v: got %v", isDryRun, err)
+			}
+		}
+		if got := len(v.Keyring().Keys()); got != keys {
+			t.Errorf("got %d keys, want %d", got, keys)
+		}
+		anybody, _ := (*sealed.Ring)(nil).With(sealed.PreviewKey())
+		if text, _, _ := anybody.Open(standIn); text != "xxxx" || len(standIn) != len(v.value("next")) {
+			t.Errorf("the stand-in holds %q, or has another size than the value", text)
+		}
+	}
+}
+
 func TestSealingSurvivesASnapshotAndLeavesNoClearText(t *testing.T) {
 	v := newVault(t, vaultOptions(), "a.yaml", "p: hunter2", "p: hunter2\nx: 1")
 	configstest.Publish(t, v.Store, catalog.Key{Namespace: "test", Group: "G", DataID: "copy"}, "it is hunter2")

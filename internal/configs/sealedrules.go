@@ -27,11 +27,11 @@ type Accounts interface {
 }
 
 // checkSealedValues refuses a publish with a value that applications could not get opened.
-func (s *Store) checkSealedValues(ctx context.Context, c *catalog.Change) error {
+func (s *Store) checkSealedValues(ctx context.Context, c *catalog.Change, isDryRun bool) error {
 	for i := range c.Past {
 		past := c.Past[i]
 		past.Key = c.Key
-		if err := s.checkSealedValues(ctx, &past); err != nil {
+		if err := s.checkSealedValues(ctx, &past, isDryRun); err != nil {
 			return err
 		}
 	}
@@ -49,7 +49,11 @@ func (s *Store) checkSealedValues(ctx context.Context, c *catalog.Change) error 
 		if err := s.CheckCurrent(ctx); err != nil {
 			return err
 		}
-		err = s.ring().Check(c.Content)
+		ring := s.ring()
+		if isDryRun {
+			ring, _ = ring.With(sealed.PreviewKey()) // the key is valid
+		}
+		err = ring.Check(c.Content)
 	}
 	if err != nil {
 		return command.Refusal(command.InvalidArgument, "content", "", whyUnopened(err))
@@ -80,8 +84,11 @@ func whyUnopened(err error) phrase.Phrase {
 // concernsSealed reports whether a change brings or replaces a sealed value.
 func (s *Store) concernsSealed(change *catalog.Change) bool {
 	ring := s.ring()
-	if ring == nil || change.Action == catalog.Delete {
+	switch {
+	case change.Action == catalog.Delete:
 		return false
+	case ring == nil: // a dry run may have a stand-in
+		return sealed.Has(change.Content)
 	}
 	c := s.catalog.Get(change.Key)
 	return sealed.Has(change.Content) || c != nil && slices.ContainsFunc(c.Versions, func(v *catalog.Version) bool { return v.Opening(ring) != nil })
@@ -130,6 +137,11 @@ func (s *Store) sealedObjections(ctx context.Context, r *Request) (found []objec
 		return found, nil
 	}
 	clients, silent := s.clientsOf(ctx, arrivals)
+	if r.UnknownReaders != nil {
+		for _, key := range s.unknownReaders(arrivals, clients) {
+			r.UnknownReaders[key] = true
+		}
+	}
 	return append(found, s.cannotOpen(arrivals, clients, silent)...), nil
 }
 
@@ -244,4 +256,22 @@ func (s *Store) whyCannotOpen(key catalog.Key, user string, name catalog.Key) ph
 		"An administrator allows that with `%{command}s`",
 		"{user} 的客户端正在使用 {name}，但无权打开其中的密封值，将被拒绝。管理员可以这样授权：`{command}`",
 		user, key, s.opts.Accounts.SecretGrant(user, name.Namespace, name.Group, name.DataID))
+}
+
+// unknownReaders returns the configurations whose clients may lack a permission, although [Store.cannotOpen] does not name them.
+func (s *Store) unknownReaders(arrivals []arrival, clients []dependents) (keys []catalog.Key) {
+	for i, a := range arrivals {
+		if s.opts.Accounts != nil && len(a.names) > 0 && clients[i].IsPartial {
+			keys = append(keys, a.Key)
+		}
+	}
+	return keys
+}
+
+// UnknownReadersNotice says that the objection [confirm.CannotOpen] may have missed clients.
+func UnknownReadersNotice() phrase.Phrase {
+	return phrase.New("readers-unknown",
+		"a server does not know all readers of the last day, as after a restart, so an application that reads the configuration without listening "+
+			"may lack the permission secret/. Check that each has it",
+		"有服务端不掌握最近一天的全部读取者（例如重启之后），因此只读取而不监听该配置的应用可能缺少 secret/ 权限。请确认每个应用都有这项权限。")
 }

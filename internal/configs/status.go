@@ -157,9 +157,9 @@ func (s *Store) listenStatus(e *entry) ListenStatus {
 		h.Began = s.opts.Now().Add(-time.Since(l.poll.began)).UnixMilli()
 	}
 	c := s.catalog.Get(h.Key)
-	known := l.storedMD5(e, e.known)
-	h.MD5 = c.ShownMD5(known).String()
 	wanted := c.Choose(&l.client)
+	known := c.StoredMD5(e.known, wanted, s.ring(), e.opener())
+	h.MD5 = c.ShownMD5(known).String()
 	if wanted != nil {
 		h.Wanted = wanted.Number
 		h.Gray = wanted.GrayName()

@@ -60,6 +60,8 @@ type Request struct {
 	Adopt bool
 	// Accepted has the objections that stop nothing.
 	Accepted confirm.Accepted
+	// UnknownReaders, if it is not nil, gets the keys to which [UnknownReadersNotice] applies.
+	UnknownReaders map[catalog.Key]bool
 
 	// objectToSyntax, if it is not nil, gets the contents that Syntax refuses, and the checks go on.
 	objectToSyntax func(*InvalidChange)
@@ -169,7 +171,7 @@ func (s *Store) prepare(ctx context.Context, r *Request) error {
 		var cause error
 		err := s.CheckChange(c)
 		if err == nil {
-			err = s.checkSealedValues(ctx, c)
+			err = s.checkSealedValues(ctx, c, r.DryRun)
 		}
 		if command.HasCode(err, command.Unavailable) {
 			return err

@@ -119,10 +119,14 @@ func (one *run) submit(ctx context.Context, r configs.Request) (catalog.Outcome,
 		return catalog.Outcome{}, phrase.Errorf("rollout-forbidden", "%{user}s may no longer change the configuration",
 			"{user} 已没有修改该配置的权限。", one.Author.User)
 	}
+	r.UnknownReaders = map[catalog.Key]bool{}
 	r.Author, r.Syntax, r.Accepted = one.Author, one.Syntax, one.Accepted
 	done, err := one.runner.deps.Store.Submit(ctx, configs.Submission{Request: r, Permissions: rights})
 	if err != nil {
 		return catalog.Outcome{}, err
+	}
+	if r.UnknownReaders[one.Change.Key] {
+		serverVoice{one}.Warn(configs.UnknownReadersNotice())
 	}
 	return done[len(done)-1], nil
 }

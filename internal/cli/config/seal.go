@@ -94,8 +94,8 @@ func sealTarget(key opsv1.ConfigKey, keys ...string) opsv1.ConfigSealTarget {
 	return opsv1.ConfigSealTarget{Namespace: key.Namespace, Group: key.Group, DataID: key.DataID, Keys: keys}
 }
 
-func (s *session) sealValue(ctx context.Context, key opsv1.ConfigKey, value opsv1.NewValue) (answer opsv1.SealedValue, err error) {
-	err = s.Call(ctx, http.MethodPost, "/config/sealed-value", keyQuery(key), value, &answer)
+func (s *session) sealValue(ctx context.Context, key opsv1.ConfigKey, value opsv1.NewValue, dryRun bool) (answer opsv1.SealedValue, err error) {
+	err = s.Call(ctx, http.MethodPost, "/config/sealed-value", keyQuery(key, "dryRun", strconv.FormatBool(dryRun)), value, &answer)
 	return answer, err
 }
 
@@ -226,6 +226,7 @@ func (c *sealer) seal(ctx context.Context, targets []opsv1.ConfigSealTarget, pre
 	if err := c.Show(done, func(w io.Writer) { c.writeSealing(w, &done) }); err != nil {
 		return err
 	}
+	c.PrintNotices(done.Notices)
 	if c.dryRun {
 		c.consent.Preview(append(previewed, remote.Objections(done.Objections)...))
 	} else if slices.ContainsFunc(done.Configs, func(config opsv1.SealedConfig) bool { return len(config.Versions) > 0 }) {

@@ -26,7 +26,7 @@ func (c *sealer) printSealed(ctx context.Context, key opsv1.ConfigKey, place, fi
 	if err != nil {
 		return err
 	}
-	answer, err := c.sealValue(ctx, key, request)
+	answer, err := c.sealValue(ctx, key, request, false)
 	if err != nil && strings.HasSuffix(err.Error(), syntax.ErrNoKeys.Error()) {
 		return fmt.Errorf("%w; instead of a key, give the 'SEALED(…)' that the new value replaces", err)
 	}

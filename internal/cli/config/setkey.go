@@ -76,7 +76,7 @@ Use "config edit" for what this command refuses:
 			edits[i].IsSealed = *seal
 		}
 		e.batch.Seal = func(text string) (string, error) {
-			answer, err := s.sealValue(ctx, key, opsv1.NewValue{Value: text})
+			answer, err := s.sealValue(ctx, key, opsv1.NewValue{Value: text}, f.dryRun)
 			return answer.Text, err
 		}
 		e.annotate = func(before, after *syntax.File) { s.noteValues(edits, before, after) }

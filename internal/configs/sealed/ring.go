@@ -32,6 +32,9 @@ func NewKey(created int64) Key {
 	return k
 }
 
+// PreviewKey returns the key of stand-ins, which take the place of sealed values in dry runs. It is no secret, so no server stores it.
+func PreviewKey() Key { return Key{Secret: make([]byte, secretSize)} }
+
 type keyID [idSize]byte
 
 func (k Key) id() keyID {

@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/rollcall-registry/rollcall/internal/base/sleep"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/storage/datadir"
 )
 
@@ -290,7 +291,8 @@ func (l *Log) AwaitPurge(ctx context.Context) error {
 	p := &l.fsm.purge
 	index := p.due.Load()
 	if rest := p.restLeft(); index != 0 && rest > purgeQuiet {
-		return fmt.Errorf("it has just rewritten its files, and does so again in %v", rest.Round(time.Second))
+		return phrase.New("purge-rests", "it has just rewritten its files, and does so again in %{seconds}d s",
+			"它刚刚重写过文件，将在 {seconds} 秒后再次重写", int(rest.Seconds()))
 	}
 	isDone := func() bool {
 		due := p.due.Load()
@@ -301,7 +303,7 @@ func (l *Log) AwaitPurge(ctx context.Context) error {
 			return err
 		}
 		if !sleep.For(ctx, lookEvery) {
-			return errors.New("it is still rewriting its files")
+			return phrase.New("purge-running", "it is still rewriting its files", "它仍在重写文件")
 		}
 	}
 	return nil

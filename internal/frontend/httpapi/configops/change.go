@@ -72,6 +72,7 @@ func (a *API) write(x *httpd.Exchange, o *opsv1.ConfigApply, changes []catalog.C
 func (a *API) submit(x *httpd.Exchange, o *opsv1.ConfigApply, sub configs.Submission) (opsv1.ConfigOutcomes, error) {
 	caller, changes := sub.Permissions, sub.Changes
 	answer := opsv1.ConfigOutcomes{Outcomes: []opsv1.ConfigOutcome{}, Counts: map[string]int{}, DryRun: o.DryRun}
+	sub.UnknownReaders = map[catalog.Key]bool{}
 	var result configs.Preview
 	var err error
 	if o.DryRun {
@@ -95,6 +96,9 @@ func (a *API) submit(x *httpd.Exchange, o *opsv1.ConfigApply, sub configs.Submis
 	err = budget.Steps(x.Context(), len(outcomes), func(i int) error {
 		done := &outcomes[i]
 		outcome := wireOutcome(done, reach)
+		if sub.UnknownReaders[done.Key] {
+			warn(&outcome, configs.UnknownReadersNotice())
+		}
 		if o.Diff && done.Before.Sum() != done.Version.Sum() && caller.MayRead(done.Key) {
 			a.addDiff(x, &outcome, done, diffs)
 			diffs += int64(len(outcome.Diff))

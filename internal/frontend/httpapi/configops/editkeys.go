@@ -50,7 +50,7 @@ func (a *API) editKeys(x *httpd.Exchange) (any, error) {
 		return nil, nil
 	}
 	e := &keyEditing{API: a, x: x, target: p.key(), options: p.options(), ifVersion: p.ifVersion()}
-	e.batch.Seal = func(text string) (string, error) { return a.store.SealValue(x.Context(), e.target, text, x.Caller()) }
+	e.batch.Seal = a.sealer(x, e.target, e.options.DryRun)
 	if p.rule() != (catalog.Rule{}) || p.text("gray") != "" || p.text("version") != "" {
 		p.fail("POST /config/keys edits the current version for all clients, and accepts neither a gray release nor version; for a condition, use ifVersion")
 	}

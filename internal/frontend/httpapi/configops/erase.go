@@ -8,6 +8,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/base/paging"
 	"github.com/rollcall-registry/rollcall/internal/configs"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
+	"github.com/rollcall-registry/rollcall/internal/phrase"
 	"github.com/rollcall-registry/rollcall/internal/transport/httpd"
 )
 
@@ -63,7 +64,7 @@ func wireDuplicates(all []catalog.Duplicate) (list []opsv1.ConfigDuplicate) {
 
 func wireRemains(all []configs.Remains) (list []opsv1.ContentRemains) {
 	for _, r := range all {
-		list = append(list, opsv1.ContentRemains{Server: r.Server, Unpurged: r.Unpurged, Copies: r.Copies})
+		list = append(list, opsv1.ContentRemains{Server: r.Server, Unpurged: r.Unpurged, UnpurgedCode: phrase.Decode[opsv1.Phrase](r.UnpurgedCode), Copies: r.Copies})
 	}
 	return list
 }

@@ -101,6 +101,10 @@ func wireSealing(result *configs.Sealed, dryRun bool) opsv1.ConfigSealing {
 		DryRun: dryRun, Duplicates: wireDuplicates(result.Duplicates), TotalDuplicates: len(result.Duplicates), Remains: wireRemains(result.Remains),
 		Objections: opswire.Objections(result.Objections),
 	}
+	if result.HasUnknownReaders {
+		notice := configs.UnknownReadersNotice()
+		answer.Notices = []opsv1.Notice{{Text: notice.Text, Code: phrase.Decode[opsv1.Phrase](notice.Code), Warning: true}}
+	}
 	for _, c := range result.Configs {
 		answer.Configs = append(answer.Configs, opsv1.SealedConfig{
 			ConfigKey: opsv1.ConfigKey(c.Before.Key), Newest: c.Before.Newest().Number, Names: c.Names(),
@@ -113,7 +117,9 @@ func wireSealing(result *configs.Sealed, dryRun bool) opsv1.ConfigSealing {
 // sealValue answers POST /config/sealed-value.
 func (a *API) sealValue(x *httpd.Exchange) (any, error) {
 	p := paramsOf(x)
+	p.checkSafeguards("dryRun")
 	key := p.key()
+	seal := a.sealer(x, key, p.boolean("dryRun"))
 	if p.err != nil {
 		return nil, p.err
 	}
@@ -128,7 +134,7 @@ func (a *API) sealValue(x *httpd.Exchange) (any, error) {
 				return nil, refuse(400, "range: the bytes from %d to %d must be whole characters of the field content, and exclude the field key", r.Start, r.End)
 			}
 		}
-		answer, err := a.placeValue(x, key, &request)
+		answer, err := a.placeValue(x, key, &request, seal)
 		if _, isRefusal := errors.AsType[*command.Error](err); err != nil && !isRefusal && x.Context().Err() == nil {
 			return nil, opswire.NewRefusal(422, phrase.New("in-config", "%{name}.600s: %{cause}v", "{name}：{cause}", key, phrase.Of(err)))
 		}
@@ -137,9 +143,17 @@ func (a *API) sealValue(x *httpd.Exchange) (any, error) {
 	})
 }
 
+// sealer returns the function that seals the new values of a request.
+func (a *API) sealer(x *httpd.Exchange, key catalog.Key, isDryRun bool) func(string) (string, error) {
+	seal := a.store.SealValue
+	if isDryRun {
+		seal = a.store.PreviewValue
+	}
+	return func(text string) (string, error) { return seal(x.Context(), key, text, x.Caller()) }
+}
+
 // placeValue escapes a new value for its place, and seals it.
-func (a *API) placeValue(x *httpd.Exchange, key catalog.Key, request *opsv1.NewValue) (answer opsv1.SealedValue, err error) {
-	seal := func(text string) (string, error) { return a.store.SealValue(x.Context(), key, text, x.Caller()) }
+func (a *API) placeValue(x *httpd.Exchange, key catalog.Key, request *opsv1.NewValue, seal func(string) (string, error)) (answer opsv1.SealedValue, err error) {
 	if request.Key == "" && request.Range == nil {
 		answer.Text, err = seal(request.Value)
 		return answer, err

@@ -1,14 +1,16 @@
 // Seals the selection of the editor: a published text in all its versions, and a new one in the draft.
 
-/** @import { ConfigKey, Version } from '../types.js' */
+/** @import { ConfigKey, Phrase, Version } from '../types.js' */
 /** @import { Edit } from './edit.js' */
 /** @import { Shown } from './page.js' */
 /** @import { Range } from './secrets.js' */
 import { html, nothing } from '../lit/lit-html.js'
 import { upload } from '../api.js'
 import { askToConfirm } from '../confirm.js'
+import { serverCause } from '../errors.js'
 import { t } from '../i18n.js'
 import { placeOf } from '../namespace.js'
+import { notices } from '../notices.js'
 import { mayOpen } from '../rights.js'
 import { plain, say, show } from '../ui.js'
 import { textOf } from '../widgets.js'
@@ -20,8 +22,9 @@ import { findSealed, findSecrets } from './secrets.js'
 /**
  * @typedef {import('./erase.js').Erasure & {
  *   configs: { names?: string[], versions?: number[], unreadable?: number[] }[],
- *   remains?: { server?: string, unpurged?: string, copies?: string[] }[],
+ *   remains?: { server?: string, unpurged?: string, unpurgedCode?: Phrase, copies?: string[] }[],
  *   objections?: import('../objections.js').Objection[],
+ *   notices?: import('../notices.js').Notice[],
  * }} Sealing
  */
 
@@ -95,7 +98,7 @@ function askToSeal(key, version, parts, done) {
       if (!versions) return html`<p>${t('seal.already')}</p>`
       return html`<p><strong>${t('seal.what', { names: names.map(nameOf).join(', '), n: versions.length })}</strong></p>
         <p>${t('seal.why', { permission: plain(`${key.namespace}:${key.group}:secret/${key.dataId}`) })}</p>
-        <p class="banner warn">${t('seal.copies')}</p>
+        <p class="banner warn">${t('seal.copies')}</p>${notices(preview.notices)}
         ${unreadable ? html`<p class="banner warn">${t('seal.unreadable', { versions: unreadable.map((n) => `v${n}`).join(', ') })}</p>` : nothing}
         ${duplicateList(preview, t('seal.duplicates'), (n) => t('and.more', { n }))}${messageField()}`
     },
@@ -111,9 +114,9 @@ function askToSeal(key, version, parts, done) {
  * @param {Sealing} sealing
  */
 function report({ remains = [] }) {
-  const places = remains.flatMap(({ server = location.host, unpurged, copies = [] }) => [
+  const places = remains.flatMap(({ server = location.host, unpurged, unpurgedCode, copies = [] }) => [
     ...copies.map((path) => t('seal.remains.copy', { server, path })),
-    ...unpurged ? [t('seal.remains.files', { server, reason: unpurged })] : [],
+    ...unpurged ? [t('seal.remains.files', { server, reason: serverCause(unpurged, unpurgedCode) })] : [],
   ])
   if (places.length) show(t('seal.remains'), html`<p>${t('seal.done')}</p>${places.map((place) => html`<p class="banner warn">${plain(place)}</p>`)}`)
   else say(t('seal.done'))
