@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"time"
+	"weak"
 
 	"github.com/rollcall-registry/rollcall/internal/base/sleep"
 	"github.com/rollcall-registry/rollcall/internal/command"
@@ -44,15 +45,16 @@ type Listener struct {
 	created time.Time
 
 	// The table's lock guards the following fields.
-	entries map[*topic]*entry // nil after Close
-	queue   []*entry          // entries that were made pending, oldest first
-	watched []*entry          // entries whose notice may need repeating
-	woken   bool              // wake was called, and Take has not emptied the queue since
-	syncing int               // listens that wait for sync
-	opener  catalog.Opener    // see OpenAs
-	poll    *poll             // nil for a connection
-	prober  Prober            // see ProbeWith
-	moved   bool              // see CloseMoved
+	entries map[*topic]*entry             // nil after Close
+	queue   []*entry                      // entries that were made pending, oldest first
+	watched []*entry                      // entries whose notice may need repeating
+	woken   bool                          // wake was called, and Take has not emptied the queue since
+	syncing int                           // listens that wait for sync
+	opener  catalog.Opener                // see OpenAs
+	opened  weak.Pointer[catalog.Opening] // see couldOpen
+	poll    *poll                         // nil for a connection
+	prober  Prober                        // see ProbeWith
+	moved   bool                          // see CloseMoved
 	// hasNotRead is set by MayResume. cameWithContent is true if the client had a current content before it read any.
 	hasNotRead, cameWithContent bool
 	// refused and unproven count the entries with these flags.

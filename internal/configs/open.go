@@ -1,6 +1,8 @@
 package configs
 
 import (
+	"weak"
+
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/configs/catalog"
 	"github.com/rollcall-registry/rollcall/internal/configs/sealed"
@@ -105,18 +107,34 @@ func (s *Store) refuseUnopened(e *entry) {
 
 // storedMD5 is [catalog.Config.StoredMD5] for a sum that the client of an entry has stated. The caller holds the table's lock.
 func (l *Listener) storedMD5(e *entry, stated catalog.MD5) catalog.MD5 {
-	ring := l.store.ring()
-	if ring == nil {
+	if l.store.ring() == nil {
 		return stated
 	}
 	c := l.store.catalog.Get(e.topic.key())
-	return c.StoredMD5(stated, c.Choose(&l.client), ring, e.opener())
+	return l.storedMD5In(c, c.Choose(&l.client), e, stated)
 }
 
-// opener returns nil for a refused entry. The caller holds the table's lock.
-func (e *entry) opener() catalog.Opener {
+// storedMD5In is [Listener.storedMD5] for a caller that has the entry's configuration, and the version that its client gets.
+func (l *Listener) storedMD5In(c *catalog.Config, wanted *catalog.Version, e *entry, stated catalog.MD5) catalog.MD5 {
+	ring := l.store.ring()
 	if e.flags&refused != 0 {
-		return nil
+		return c.StoredMD5(stated, wanted, ring, nil)
 	}
-	return e.listener.opener
+	if o := wanted.Opening(ring); o != nil && l.couldOpen(o) && o.MD5 == stated {
+		return wanted.MD5
+	}
+	return c.StoredMD5(stated, wanted, ring, l.opener)
+}
+
+// couldOpen reports whether the client may open a version, or could when this was last asked. Its MD5 is no secret from the client
+// in either case, so a repeated report need not check the permissions of all listeners. The caller holds the table's lock.
+func (l *Listener) couldOpen(o *catalog.Opening) bool {
+	if l.opened.Value() == o {
+		return true
+	}
+	if !o.Allows(l.opener) {
+		return false
+	}
+	l.opened = weak.Make(o)
+	return true
 }

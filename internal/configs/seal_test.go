@@ -343,6 +343,41 @@ func TestListenersOfSealedValues(t *testing.T) {
 	})
 }
 
+// countedOpener counts the checks of its permission.
+type countedOpener struct {
+	opens
+	checks int
+}
+
+func (o *countedOpener) MayOpen(namespace, group, dataID string) bool {
+	o.checks++
+	return o.opens.MayOpen(namespace, group, dataID)
+}
+
+func TestStatusChecksAPermissionOnceForEachVersion(t *testing.T) {
+	// The store does not run, so no listener is refused in the background.
+	store, _ := configstest.New(configs.Unlimited{}, configs.DefaultConfig(), vaultOptions())
+	v := vault{store, t, catalog.Key{Namespace: "prod", Group: "G", DataID: "a.yaml"}}
+	configstest.Publish(t, store, v.key, "p: "+v.value("guess"))
+	by := &countedOpener{opens: opens{"a.yaml"}}
+	l := v.NewListener(catalog.Client{Opener: by}, 0, func() {})
+	defer l.Close()
+	if _, err := l.Listen(t.Context(), []configs.Known{{Key: v.key, MD5: catalog.Sum("p: guess")}}); err != nil {
+		t.Fatal(err)
+	}
+	isCurrent := func() bool { return v.ListenStatuses(configs.ListenQuery{Key: v.key})[0].Current }
+	wasCurrent := isCurrent()
+	checks := by.checks
+	if !wasCurrent || !isCurrent() || by.checks != checks {
+		t.Errorf("the listener is not current, or the second status has made %d checks", by.checks-checks)
+	}
+	other := vault{store, t, catalog.Key{Namespace: "prod", Group: "G", DataID: "b.yaml"}}
+	configstest.Publish(t, store, v.key, "p: "+other.value("guess"))
+	if isCurrent() {
+		t.Error("the status confirms the guess of a pasted value")
+	}
+}
+
 func TestCannotOpenNamesListenersAndRecentReaders(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		opts := vaultOptions()

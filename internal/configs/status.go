@@ -158,7 +158,7 @@ func (s *Store) listenStatus(e *entry) ListenStatus {
 	}
 	c := s.catalog.Get(h.Key)
 	wanted := c.Choose(&l.client)
-	known := c.StoredMD5(e.known, wanted, s.ring(), e.opener())
+	known := l.storedMD5In(c, wanted, e, e.known)
 	h.MD5 = c.ShownMD5(known).String()
 	if wanted != nil {
 		h.Wanted = wanted.Number
