@@ -39,7 +39,7 @@ const (
 // A burst lasts from a gcQuiet in which gcBurst was allocated until none has followed for gcCalm. With the usual room, the
 // collector would take a fifth of the processor time just when it is shortest, so the heap may grow by gcBurstPercent.
 const (
-	gcBurst        = 24 << 20
+	gcBurst        = 16 << 20
 	gcCalm         = 10 * time.Second
 	gcBurstPercent = 100
 )
