@@ -3,6 +3,7 @@ package naming
 import (
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
@@ -74,6 +75,12 @@ func (o *orphans) add(ctx context.Context, owner registry.Owner, instance regist
 // deregistered returns the cause for an orphan that the client no longer registers.
 func (o *orphans) deregistered() command.Cause {
 	return o.cause.Because(phrase.New("orphan-deregistered", "the client reconnected and deregistered the instance", "客户端重连后注销了该实例"))
+}
+
+// replaced returns the cause for an orphan that the client has registered again with other metadata.
+func (o *orphans) replaced() command.Cause {
+	why := phrase.New("orphan-replaced", "the client reconnected and registered the instance again", "客户端重连后重新注册了该实例")
+	return command.Cause{Kind: command.CauseDisconnect, API: o.cause.API, From: o.cause.From, Detail: why.Text, DetailCode: why.Code}
 }
 
 // others returns the registrations of an instance by other connections.
@@ -182,28 +189,24 @@ func (o *orphans) addReplaced(ctx context.Context, batch []registry.Instance, pr
 	for n := range batch {
 		registered[batch[n].Key().Identity()] = &batch[n]
 	}
-	// Other members would lose an instance if its orphan ended before its new registration is committed.
-	isCommitted := o.core.replica == nil || o.core.replica.Pending() == 0
-	leftOut := o.deregistered()
-	why := phrase.New("orphan-replaced", "the client reconnected and registered the instance again", "客户端重连后重新注册了该实例")
-	replaced := command.Cause{
-		Kind: command.CauseDisconnect, API: o.cause.API, From: o.cause.From,
-		Detail: why.Text, DetailCode: why.Code,
-	}
+	// Other members would lose an instance if its orphan ended before its new registration is committed. Few takeovers
+	// leave an orphan, so only those wait for the replica's lock.
+	isCommitted := sync.OnceValue(func() bool { return o.core.replica == nil || o.core.replica.Pending() == 0 })
 	for owner := range predecessors {
 		for _, instance := range o.core.store.InstancesOf(owner.Client, o.service) {
 			orphan, ok := o.registration(owner, instance)
 			switch successor := registered[instance]; {
 			case !ok:
 			case successor == nil && o.wasInBatch(owner, instance):
+				leftOut := o.deregistered()
 				if cmd := o.add(ctx, owner, instance, leftOut); cmd != nil { // as for a batch of the connection itself
 					cmd.EndsOverride = true
 					cmd.KeepsValues = true
 				} else if o.core.IsClustered() {
 					o.addTombstone(&orphan.Instance, leftOut)
 				}
-			case successor != nil && isCommitted && !successor.Covers(&orphan.Instance):
-				o.add(ctx, owner, instance, replaced)
+			case successor != nil && !successor.Covers(&orphan.Instance) && isCommitted():
+				o.add(ctx, owner, instance, o.replaced())
 			}
 		}
 	}

@@ -93,11 +93,14 @@ func (r *Replica) Register(ctx context.Context, c *registry.Register) error {
 // Publish applies a [registry.Publish]. It returns the instances that it deregistered. If endsDrains is true,
 // their drains end too, except those of copies.
 func (r *Replica) Publish(ctx context.Context, c *registry.Publish, endsDrains bool) (released []*registry.Instance, err error) {
-	detachments, err := r.beginRequest(c)
+	detachments, hasJustLeft, err := r.beginRequest(c)
 	if err != nil {
 		return nil, err
 	}
-	r.awaitLaterTick(c)
+	if hasJustLeft {
+		time.Sleep(registry.Tick(1).Duration())
+		r.hearIfConnected(c.Client)
+	}
 	owner := r.connectionOwner(c.Client)
 	changes := make([]registrationChange, 0, len(c.Instances))
 	listed := make(map[registry.InstanceKey]bool, len(c.Instances))
@@ -128,7 +131,7 @@ func (r *Replica) Publish(ctx context.Context, c *registry.Publish, endsDrains b
 // Leave applies the deregistrations with which a connection leaves a service.
 func (r *Replica) Leave(ctx context.Context, client registry.ClientID, service registry.ServiceKey, commands []*registry.Deregister) error {
 	nothing := &registry.Publish{Service: service, Client: client}
-	detachments, err := r.beginRequest(nothing)
+	detachments, _, err := r.beginRequest(nothing)
 	if err != nil {
 		return err
 	}
@@ -148,8 +151,8 @@ func (r *Replica) Deregister(ctx context.Context, commands []*registry.Deregiste
 
 // beginRequest records that a connection is about to change its instances in a service. It first waits for the
 // connection's earlier request in that service, which could otherwise undo this one. It returns the detachments of
-// its [desiredState], or an error if the connection is closed.
-func (r *Replica) beginRequest(c *registry.Publish) (detachments uint32, err error) {
+// its [desiredState] and the result of [Replica.hasJustLeft], or an error if the connection is closed.
+func (r *Replica) beginRequest(c *registry.Publish) (detachments uint32, hasJustLeft bool, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	conn := r.connections[c.Client]
@@ -158,28 +161,22 @@ func (r *Replica) beginRequest(c *registry.Publish) (detachments uint32, err err
 		conn = r.connections[c.Client]
 	}
 	if conn == nil || conn.state == closing {
-		return 0, naming.ConnectionClosed(c.Client)
+		return 0, false, naming.ConnectionClosed(c.Client)
 	}
 	r.hear(c.Client)
 	conn.desired.beginRequest(c.Service)
-	return conn.desired.detachments, nil
+	return conn.desired.detachments, r.hasJustLeft(c), nil
 }
 
-// awaitLaterTick gives a registration a later tick than its own connection's deregistration. With equal ticks, the log
-// would end the registration when the connection is detached.
-func (r *Replica) awaitLaterTick(c *registry.Publish) {
+// hasJustLeft reports whether a registration must wait for a later tick than that of its own connection's deregistration.
+// With equal ticks, the log would end the registration when the connection is detached. The caller holds mu.
+func (r *Replica) hasJustLeft(c *registry.Publish) bool {
 	tick := registry.Tick(1).Duration()
-	r.mu.Lock()
-	hasJustLeft := slices.ContainsFunc(c.Instances, func(i registry.Instance) bool {
+	return slices.ContainsFunc(c.Instances, func(i registry.Instance) bool {
 		key := connectionKey(c.Client, c.Service, &i)
 		p := r.provisional.find(key)
 		return p != nil && p.wanted == nil && time.Since(p.requestedAt) < tick || r.committed.HasDeregisteredAt(key, r.log.LogTime())
 	})
-	r.mu.Unlock()
-	if hasJustLeft {
-		time.Sleep(tick)
-		r.hearIfConnected(c.Client)
-	}
 }
 
 // endRequest records the end of a request, and what the connection wants if the request is acknowledged.
