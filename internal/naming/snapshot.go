@@ -49,7 +49,7 @@ func ReadSnapshot(r io.Reader) (*registry.Snapshot, error) {
 func eachPart(r io.Reader, f func(n int, part []byte)) error {
 	in := bufio.NewReaderSize(r, 64<<10)
 	for n := 0; ; n++ {
-		part := make([]byte, snapshotPart)
+		part := make([]byte, snapshotPart, snapshotPart+8<<10) // with room for the rest of a line
 		size, err := io.ReadFull(in, part)
 		part = part[:size]
 		if err == nil {

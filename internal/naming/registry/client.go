@@ -190,7 +190,7 @@ func (c *client) namespaces() []string {
 
 // allRecords returns the instances that the connection owns, sorted by service.
 func (c *client) allRecords() []*record {
-	records := slices.Collect(c.records.all())
+	records := slices.AppendSeq(make([]*record, 0, c.records.len()), c.records.all())
 	slices.SortFunc(records, func(a, b *record) int { return a.svc.key.compare(b.svc.key) })
 	return records
 }
@@ -271,7 +271,7 @@ func (s *Store) eachRecord(records []*record, f func(*shard, *record)) {
 			sh.mu.Lock()
 			locked = sh
 		}
-		if locked.services[r.svc.key] == r.svc && r.svc.find(r.key()) == r {
+		if locked.services[r.svc.key] == r.svc && !r.top.isRemoved {
 			f(locked, r)
 		}
 	}

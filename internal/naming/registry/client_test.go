@@ -189,3 +189,21 @@ func TestDetachedClients(t *testing.T) {
 		t.Errorf("%d instances are left", len(v.Instances))
 	}
 }
+
+func TestRemovedRecordsAreNotVisited(t *testing.T) {
+	s := NewStore(DefaultConfig(), discard{})
+	s.OpenClient("c")
+	c := registration(1, 1)
+	c.Owner = Owner{Kind: OwnerConnection, Client: "c"}
+	commands := []Command{&Deregister{Service: c.Service, Owner: c.Owner, Instance: c.Instance.Key()}, &c}
+	if err := s.Register(&c); err != nil {
+		t.Fatal(err)
+	}
+	records := s.clients.get("c").allRecords()
+	for _, cmd := range commands {
+		if _, err := s.Apply(cmd); err != nil {
+			t.Fatal(err)
+		}
+		s.eachRecord(records, func(*shard, *record) { t.Errorf("the removed record is visited after %T", cmd) })
+	}
+}

@@ -134,18 +134,36 @@ func (c *Committed) Registration(key RegistrationKey) (Registration, bool) {
 // Registrations is like [Store.Registrations].
 func (c *Committed) Registrations(ref InstanceRef) []Registration { return c.store.Registrations(ref) }
 
+// AppendRegistrations is like [Store.AppendRegistrations].
+func (c *Committed) AppendRegistrations(list []Registration, ref InstanceRef) []Registration {
+	return c.store.AppendRegistrations(list, ref)
+}
+
 // Instances is like [Store.Instances].
 func (c *Committed) Instances() []InstanceRef { return c.store.Instances() }
 
 // InstancesOfClient returns the instances of a connection, sorted by service.
 func (c *Committed) InstancesOfClient(id ClientID) []InstanceRef {
+	return c.instancesOfClient(id, func(*record) bool { return true })
+}
+
+// ContestedInstances returns those of [Committed.InstancesOfClient] that have another owner or a tombstone. The
+// detachment of the connection changes no other instance, unless it marks them as unhealthy.
+func (c *Committed) ContestedInstances(id ClientID) []InstanceRef {
+	return c.instancesOfClient(id, func(r *record) bool {
+		return len(r.below()) > 0 || len(c.tombstones) > 0 && len(c.tombstones[InstanceRef{r.svc.key, r.key()}]) > 0
+	})
+}
+
+func (c *Committed) instancesOfClient(id ClientID, matches func(*record) bool) (refs []InstanceRef) {
 	owner := c.store.clients.get(id)
 	if owner == nil {
 		return nil
 	}
-	var refs []InstanceRef
 	for _, r := range owner.allRecords() {
-		refs = append(refs, InstanceRef{r.svc.key, r.key()})
+		if matches(r) {
+			refs = append(refs, InstanceRef{r.svc.key, r.key()})
+		}
 	}
 	return refs
 }

@@ -268,7 +268,7 @@ func (r *compactReader) metadata() Metadata {
 	if text == "" {
 		return ""
 	}
-	if m, ok := parsePlainMetadata(text); ok && string(m) == text {
+	if isPlainMetadata(text) {
 		return Metadata(text)
 	}
 	var m Metadata // it has rare escapes, or many entries

@@ -134,6 +134,7 @@ func (s *Store) remove(sh *shard, r *record, m Meta, owner Owner) {
 		panic("registry: an instance record is missing from its service's sorted list")
 	}
 	svc.records = slices.Delete(svc.records, i, i+1)
+	r.top.isRemoved = true
 	svc.used.Store(len(svc.records) > 0)
 	sh.wheel.unschedule(r)
 	s.count(r.inst, -1)

@@ -191,6 +191,9 @@ func (r *record) entries() (entries []Instance) {
 	if len(r.below()) == 0 {
 		return slices.Clone(r.top.base.several())
 	}
+	if !r.anyOwner(func(h *ownership) bool { return h.base.HasSeveralEntries() || h.base.Metadata != r.top.base.Metadata }) {
+		return nil // as in nearly every takeover
+	}
 	for _, h := range slices.Backward(r.sources()) {
 		for entry := range h.base.Entries() {
 			entries = append(entries, *entry)

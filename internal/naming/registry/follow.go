@@ -12,11 +12,14 @@ func (s *Store) SetRegistrations(ref InstanceRef, list []Registration, m Meta) {
 	sh := s.shard(ref.Service)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	for i := range slices.Backward(list) {
-		s.setRegistration(sh, ref, &list[i], m)
-		s.setSerial(sh, ref, &list[i], m)
-	}
 	r := sh.services[ref.Service].find(ref.Instance)
+	for i := range slices.Backward(list) {
+		s.setRegistration(sh, ref.Service, r, &list[i], m)
+		if r == nil {
+			r = sh.services[ref.Service].find(ref.Instance)
+		}
+		s.setSerial(sh, r, &list[i], m)
+	}
 	if r == nil {
 		return
 	}
@@ -41,9 +44,9 @@ func (s *Store) SetRegistrations(ref InstanceRef, list []Registration, m Meta) {
 	}
 }
 
-// setRegistration adds a registration or makes it equal to want. The caller holds the shard's lock.
-func (s *Store) setRegistration(sh *shard, ref InstanceRef, want *Registration, m Meta) {
-	r := sh.services[ref.Service].find(ref.Instance)
+// setRegistration adds a registration or makes it equal to want. r is nil if the instance is new. The caller holds the
+// shard's lock.
+func (s *Store) setRegistration(sh *shard, service ServiceKey, r *record, want *Registration, m Meta) {
 	var have *ownership
 	if r != nil {
 		have = r.ownershipOf(want.Owner)
@@ -51,7 +54,7 @@ func (s *Store) setRegistration(sh *shard, ref InstanceRef, want *Registration, 
 	isRenewed := have != nil && have.kind == OwnerHTTP && have.changed != 0 && have.changed != want.Changed
 	differs := have == nil || isRenewed || !sameRegistration(have.base, &want.Instance)
 	if differs && want.Owner.Kind.ephemeral() {
-		c := want.Command(ref.Service, m)
+		c := want.Command(service, m)
 		c.restored = true
 		_ = c.register(s, sh) // refused only if the connection is closed
 		return
@@ -69,8 +72,7 @@ func (s *Store) setRegistration(sh *shard, ref InstanceRef, want *Registration, 
 // setSerial gives an ephemeral registration the serial number of want. The two can differ because a member numbers a
 // provisional registration by itself, and the log may have given that number to another instance. The caller holds the
 // shard's lock.
-func (s *Store) setSerial(sh *shard, ref InstanceRef, want *Registration, m Meta) {
-	r := sh.services[ref.Service].find(ref.Instance)
+func (s *Store) setSerial(sh *shard, r *record, want *Registration, m Meta) {
 	if r == nil {
 		return
 	}

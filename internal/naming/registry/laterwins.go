@@ -38,26 +38,30 @@ func (c *Committed) register(cmd *Register, at int64) (Result, error) {
 		// later sign of life: the command was then only delayed.
 		cmd.staysDetached = c.CountInstances(key.Client) > 0 && c.isLater(c.store.clients.get(key.Client).lastHeard, heard)
 	}
-	if c.isLate(cmd, key, heard) {
+	r := c.record(key.Ref())
+	if c.isLate(cmd, r, key, heard) {
 		return Result{Outdated: true, Late: true}, nil
 	}
-	result := Result{HasOthers: c.hasOthers(key)}
-	hadOneClient := result.HasOthers && !c.record(key.Ref()).isShared()
+	result := Result{HasOthers: r.hasOthers(key.owner())}
+	hadOneClient := result.HasOthers && !r.isShared()
 	if key.Kind == OwnerHTTP {
 		c.dropTombstones(key.Ref(), func(t tombstone) bool { return t.client == "" })
 	}
 	if err := c.store.Register(cmd); err != nil {
 		return Result{}, err
 	}
-	result.BeginsSharing = hadOneClient && c.record(key.Ref()).isShared()
-	if result.HasOthers && cmd.Date.IsSet() {
+	if r == nil {
+		r = c.record(key.Ref())
+	}
+	result.BeginsSharing = hadOneClient && r.isShared()
+	if len(r.below()) > 0 && cmd.Date.IsSet() {
 		result.Late = c.orderByRequestTime(key.Ref(), cmd.Meta)
 	}
 	if key.Kind == OwnerConnection && !cmd.Date.IsSet() {
 		// Logs of v0.7.0 must replay with the same revisions, because that release used them as the times of its lists.
 		c.service(key.Service).catchUpRevision(cmd.At.RevisionTime())
 	}
-	cmd.stored = c.ownership(key).base
+	cmd.stored = r.ownershipOf(key.owner()).base
 	if cmd.staysDetached {
 		c.removeDeregistered(key.Ref(), cmd.Meta)
 		result.HasOthers = true
@@ -77,23 +81,25 @@ func (svc *service) catchUpRevision(r int64) {
 }
 
 // isLate reports whether a registration must be ignored, because a later request supersedes it or may have done so.
-// heard is the last sign of life of its client.
+// r is the record of its instance, or nil, and heard the last sign of life of its client.
 //
 // An owner that still has a registration is compared only with that. A new owner is compared with the tombstones, and a
 // new connection also with the other connections. A new owner whose client was last heard more than [TombstoneTTL] ago
 // is always late, because the tombstone that would supersede it may have expired.
-func (c *Committed) isLate(cmd *Register, key RegistrationKey, heard Tick) bool {
+func (c *Committed) isLate(cmd *Register, r *record, key RegistrationKey, heard Tick) bool {
 	switch {
 	case key.Kind == OwnerHTTP && c.isChangedAfter(key.Ref(), cmd.Changed):
 		return true
 	case !cmd.Date.IsSet():
 		return false
 	}
-	if own := c.ownership(key); own != nil { // no request of another connection has removed it
-		return key.Kind == OwnerConnection && c.isLater(own.changed, heard)
+	if r != nil {
+		if own := r.ownershipOf(key.owner()); own != nil { // no request of another connection has removed it
+			return key.Kind == OwnerConnection && c.isLater(own.changed, heard)
+		}
 	}
 	isTooOld := heard.Age(TickOf(c.now)) > TombstoneTTL // its tombstone may have expired
-	return isTooOld || key.Kind == OwnerConnection && (c.isReplacedAfter(cmd, key, heard) || c.isDeregisteredAfter(cmd, key, heard))
+	return isTooOld || key.Kind == OwnerConnection && (c.isReplacedAfter(cmd, r, heard) || c.isDeregisteredAfter(cmd, key, heard))
 }
 
 // isReplacedAfter reports whether a connection has made a later registration that would have taken over that of cmd,
@@ -101,8 +107,7 @@ func (c *Committed) isLate(cmd *Register, key RegistrationKey, heard Tick) bool 
 //
 // For example, a client registers the metadata v1 at a member that is cut off. It then reconnects to another member,
 // and registers v2. If v1 reaches the log last, it is ignored, so that callers do not get both entries.
-func (c *Committed) isReplacedAfter(cmd *Register, key RegistrationKey, heard Tick) bool {
-	r := c.record(key.Ref())
+func (c *Committed) isReplacedAfter(cmd *Register, r *record, heard Tick) bool {
 	return r != nil && r.anyOwner(func(h *ownership) bool {
 		if h.client == nil || !c.isLater(h.changed, heard) {
 			return false
@@ -115,9 +120,8 @@ func (c *Committed) isReplacedAfter(cmd *Register, key RegistrationKey, heard Ti
 // isDeregisteredAfter reports whether a connection has made a later deregistration that would have removed the
 // registration of cmd, had the two arrived in order. The scope in the tombstone decides.
 func (c *Committed) isDeregisteredAfter(cmd *Register, key RegistrationKey, heard Tick) bool {
-	isLast := !cmd.isRepair() && !c.hasConnectedClient(key.Ref())
 	for t := range c.tombstonesOf(key.Ref()) {
-		if c.isLater(t.changed, heard) && t.scope.Ends(&cmd.Instance, isLast) {
+		if c.isLater(t.changed, heard) && t.scope.Ends(&cmd.Instance, !cmd.isRepair() && !c.hasConnectedClient(key.Ref())) {
 			return true
 		}
 	}
@@ -171,7 +175,7 @@ func (c *Committed) deregister(cmd *Deregister, at int64) (Result, error) {
 		c.addTombstone(ref, tombstone{changed: requested})
 	case isOwnRequest:
 		t := tombstone{changed: requested, client: key.Client, scope: cmd.Farewell}
-		if c.hasOthers(key) {
+		if c.record(ref).hasOthers(key.owner()) {
 			t.longTTLStart = TickOf(c.now)
 		}
 		c.addTombstone(ref, t)
@@ -179,7 +183,7 @@ func (c *Committed) deregister(cmd *Deregister, at int64) (Result, error) {
 		cmd.EndsOverride = false
 		return Result{Outdated: true, Late: true}, nil
 	}
-	hasOthers := c.hasOthers(key)
+	hasOthers := c.record(ref).hasOthers(key.owner())
 	result, err := c.store.Apply(cmd)
 	result.HasOthers = hasOthers
 	result.Late = sparesOverride
@@ -212,7 +216,7 @@ func (c *Committed) detach(cmd Command, m Meta, at int64, connections ...ClientI
 		if _, isFromItsMember := cmd.(*DetachClient); isFromItsMember || connection.lastHeard == 0 {
 			connection.lastHeard = heard
 		}
-		for _, ref := range c.InstancesOfClient(id) {
+		for _, ref := range c.ContestedInstances(id) {
 			c.removeDeregistered(ref, m)
 		}
 	}
@@ -334,10 +338,9 @@ func (c *Committed) HasDeregisteredAt(key RegistrationKey, millis int64) bool {
 	return slices.ContainsFunc(c.tombstones[key.Ref()], func(t tombstone) bool { return t.client == key.Client && t.changed == TickOf(millis) })
 }
 
-// hasOthers reports whether the instance of a registration has another owner.
-func (c *Committed) hasOthers(key RegistrationKey) bool {
-	r := c.record(key.Ref())
-	return r != nil && r.anyOwner(func(h *ownership) bool { return !h.belongsTo(key.owner()) })
+// hasOthers reports whether the instance has another owner than o. r may be nil.
+func (r *record) hasOthers(o Owner) bool {
+	return r != nil && r.anyOwner(func(h *ownership) bool { return !h.belongsTo(o) })
 }
 
 // hasConnectedClient reports whether a connection that is not detached has registered an instance, other than as a copy.

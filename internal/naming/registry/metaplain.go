@@ -42,6 +42,26 @@ func parsePlainMetadata(text string) (m Metadata, ok bool) {
 	}
 }
 
+// isPlainMetadata reports whether text has plain entries, and is in the form of [NewMetadata]. It does not allocate.
+func isPlainMetadata(text string) bool {
+	const punctuation = len(`,"":""`)
+	rest := text
+	previous := ""
+	for before := "{"; strings.HasPrefix(rest, before); before = "," {
+		e, next, ok := cutPlainEntry(rest[1:])
+		hasBlanks := len(rest)-len(next) != len(e.key)+len(e.value)+punctuation
+		if !ok || hasBlanks || before == "," && e.key <= previous {
+			return false
+		}
+		if next == "}" {
+			return utf8.ValidString(text)
+		}
+		previous = e.key
+		rest = next
+	}
+	return false
+}
+
 const jsonBlanks = " \t\r\n"
 
 // cutPlain removes white space and then c from the start of s. ok is false, and rest is

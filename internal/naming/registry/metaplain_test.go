@@ -8,6 +8,7 @@ var plainTexts = []string{
 	`{}`, ` { } `, `{"a":"1"}`, `{"b":"2","a":"1"}`, ` { "b" : "2" , "a" : "1" } ` + "\n", `{"":""}`,
 	`{"a":"ü中😀"}`, `{"b":"1","a":"2","c":"3","ab":"4"}`,
 	dubboMetadata, `{"b":"\\","a":"\\\""}`, `{"a":"\"}"}`,
+	`{"":"0","a":"1","b":"2"}`, `{"a":"1", "b":"2"}`, `{"a" :"1"}`, `{"a":"1"} `, `{"a":"1" }`,
 	// Not plain: the general decoder handles or rejects these.
 	`{"a":"1","a":"2"}`, `{"a":"x\n"}`, `{"a":1}`, `{"a":null}`, `{"a":{}}`, `{"a":"1"`, `{"a":"1"}x`, `{"a":"1",}`,
 	`{"a" "1"}`, `{,}`, `[]`, `null`, ``, "{\"a\":\"\x00\"}", "{\"a\":\"\xff\"}", `a=1,b=2`, `{"a":"1"}{}`,
@@ -46,7 +47,13 @@ func TestMetadataWithJSONInside(t *testing.T) {
 func checkPlain(t *testing.T, text string) {
 	t.Helper()
 	got, ok := parsePlainMetadata(text)
-	if !ok {
+	isPlain := isPlainMetadata(text)
+	if ok && isPlain != (text != "" && string(got) == text) {
+		t.Errorf("%q: isPlainMetadata is %v, and its stored form is %q", text, isPlain, got)
+	}
+	if isPlain {
+		got = Metadata(text)
+	} else if !ok {
 		return
 	}
 	want, ok := parseMetadataJSON(text)

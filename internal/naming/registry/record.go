@@ -39,6 +39,8 @@ type ownership struct {
 	agent   agent  // the client library of an HTTP owner
 	place   uint32 // the position of the record in client.records; see [recordSet]
 	changed Tick   // when an ephemeral owner in a cluster registered; 0 if that is not known
+	// isRemoved is set in [record.top] when the record leaves its service. In the record itself, it would take more memory.
+	isRemoved bool
 }
 
 func (h *ownership) owner() Owner {

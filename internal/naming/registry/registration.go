@@ -97,15 +97,18 @@ func (s *Store) Registration(p RegistrationKey) (r Registration, ok bool) {
 }
 
 // Registrations returns the registrations of an instance, latest first.
-func (s *Store) Registrations(ref InstanceRef) []Registration {
+func (s *Store) Registrations(ref InstanceRef) []Registration { return s.AppendRegistrations(nil, ref) }
+
+// AppendRegistrations appends the result of [Store.Registrations] to list.
+func (s *Store) AppendRegistrations(list []Registration, ref InstanceRef) []Registration {
 	sh := s.shard(ref.Service)
 	sh.mu.RLock()
 	defer sh.mu.RUnlock()
 	r := sh.services[ref.Service].find(ref.Instance)
 	if r == nil {
-		return nil
+		return list
 	}
-	list := []Registration{r.top.registration()}
+	list = append(list, r.top.registration())
 	for _, h := range r.below() {
 		list = append(list, h.registration())
 	}

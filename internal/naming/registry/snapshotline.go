@@ -244,8 +244,7 @@ func (l *lineReader) metadata() Metadata {
 	}
 	text := l.rest[:end+len(`"}`)]
 	l.rest = l.rest[len(text):]
-	m, ok := parsePlainMetadata(text)
-	l.failed = l.failed || !ok || string(m) != text
+	l.failed = l.failed || !isPlainMetadata(text)
 	return Metadata(l.texts.intern(text))
 }
 

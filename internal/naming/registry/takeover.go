@@ -51,6 +51,9 @@ func (s *Store) replaceDetached(sh *shard, r *record, m Meta, wasShared bool) {
 // elsewhere. Any other owner of the instance counts as a successor, except a detached connection and an older
 // connection. The older one may belong to a process that has vanished. The caller holds the shard's lock.
 func (s *Store) yieldToSuccessors(sh *shard, r *record, m Meta, owner Owner) {
+	if len(r.below()) == 0 {
+		return
+	}
 	successors := slices.DeleteFunc(r.ownerships(), func(h ownership) bool {
 		return h.belongsTo(owner) || h.isDetached() || h.owner().Client.IsOlderThan(owner.Client)
 	})

@@ -168,7 +168,12 @@ func (r *State) applyToConnections(cmd registry.Command, at int64, m registry.Me
 	connections = slices.Compact(connections)
 	var instances []registry.InstanceRef
 	for _, id := range connections {
-		instances = append(instances, r.committed.InstancesOfClient(id)...)
+		// All requests wait while the connections of a lost member are detached, and that changes few instances.
+		if onlyDetaches(cmd) && r.connections[id] == nil {
+			instances = append(instances, r.committed.ContestedInstances(id)...)
+		} else {
+			instances = append(instances, r.committed.InstancesOfClient(id)...)
+		}
 	}
 	result, err := r.committed.Apply(cmd, at)
 	for _, id := range connections {
@@ -183,9 +188,16 @@ func (r *State) applyToConnections(cmd registry.Command, at int64, m registry.Me
 	return result, err
 }
 
+// onlyDetaches reports whether a command detaches the connections of a lost member, and leaves their health alone.
+func onlyDetaches(cmd registry.Command) bool {
+	lost, ok := cmd.(*registry.MemberLost)
+	return ok && lost.State == registry.RunDetached
+}
+
 // overlay lists an instance as the committed state has it, except where this member knows better from its clients.
 func (r *State) overlay(ref registry.InstanceRef, m registry.Meta) {
-	list := slices.DeleteFunc(r.committed.Registrations(ref), func(have registry.Registration) bool {
+	r.spareCommitted = r.committed.AppendRegistrations(r.spareCommitted[:0], ref)
+	list := slices.DeleteFunc(r.spareCommitted, func(have registry.Registration) bool {
 		return r.isClosed(have.Owner) || r.provisional.find(have.Key(ref.Service)) != nil
 	})
 	list = r.overlayDesired(ref, list)

@@ -178,7 +178,8 @@ func (r *State) hear(id registry.ClientID) {
 // overlayDesired adds to the registrations of an instance those that the log has removed or changed although their
 // clients are connected to this member, and schedules their repair. This member's callers so see no gap.
 func (r *State) overlayDesired(ref registry.InstanceRef, list []registry.Registration) []registry.Registration {
-	for place, listed := range r.store.Registrations(ref) {
+	r.spareListed = r.store.AppendRegistrations(r.spareListed[:0], ref)
+	for place, listed := range r.spareListed {
 		key := listed.Key(ref.Service)
 		b := r.authoritativeBatch(key)
 		if b == nil {

@@ -126,6 +126,8 @@ type State struct {
 	restoredAt command.Instant
 	// stopping is set by [Replica.Stop].
 	stopping bool
+	// spareCommitted and spareListed are memory that [State.overlay] reuses.
+	spareCommitted, spareListed []registry.Registration
 }
 
 // NewState returns a state that lists the given store, which must be empty.
