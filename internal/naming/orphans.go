@@ -3,7 +3,6 @@ package naming
 import (
 	"context"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/rollcall-registry/rollcall/internal/command"
@@ -189,9 +188,6 @@ func (o *orphans) addReplaced(ctx context.Context, batch []registry.Instance, pr
 	for n := range batch {
 		registered[batch[n].Key().Identity()] = &batch[n]
 	}
-	// Other members would lose an instance if its orphan ended before its new registration is committed. Few takeovers
-	// leave an orphan, so only those wait for the replica's lock.
-	isCommitted := sync.OnceValue(func() bool { return o.core.replica == nil || o.core.replica.Pending() == 0 })
 	for owner := range predecessors {
 		for _, instance := range o.core.store.InstancesOf(owner.Client, o.service) {
 			orphan, ok := o.registration(owner, instance)
@@ -205,12 +201,16 @@ func (o *orphans) addReplaced(ctx context.Context, batch []registry.Instance, pr
 				} else if o.core.IsClustered() {
 					o.addTombstone(&orphan.Instance, leftOut)
 				}
-			case successor != nil && !successor.Covers(&orphan.Instance) && isCommitted():
+			case successor != nil && !successor.Covers(&orphan.Instance) && o.isCommitted():
 				o.add(ctx, owner, instance, o.replaced())
 			}
 		}
 	}
 }
+
+// isCommitted reports whether the log has all that this member has acknowledged. Other members would lose an instance if its
+// orphan ended before its new registration is committed. It waits for the replica's lock.
+func (o *orphans) isCommitted() bool { return o.core.replica == nil || o.core.replica.Pending() == 0 }
 
 // addTombstone adds a deregistration of the entries of i by the asking connection. Its tombstone ends them when the log
 // detaches a former connection that has them.
