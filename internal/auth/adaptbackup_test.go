@@ -178,6 +178,13 @@ func TestTakenAccountsReviveNoAccess(t *testing.T) {
 		}
 	}
 
+	west := NewDirectory()
+	west.Follow(east.Shared(), "root")
+	apply(t, west, &SyncUser{Name: "carol", Source: SourceOIDC, Subject: "1", Generation: 3, Roles: []string{"team"}})
+	if got := restore(NewAccounts(west, directLog{west}, time.Now), ofPrimary, backup); got != ended {
+		t.Errorf("a company account has taken the name of the deleted user: got %s, want %s", got, ended)
+	}
+
 	apply(t, east.Directory, &CreateUser{Name: "erin", Hash: quickHash(t, "a password")}, &AddRole{Role: AdminRole, User: "erin"})
 	wantOK(t, "delete the last administrator of the backup", east.DeleteUser(ctx, cause, "root"))
 	if got, want := restore(east, ofPrimary, backup), "[dave erin] [erin] 0"; got != want {

@@ -31,14 +31,16 @@ func (doc *document) dropEnded(present *document) (notes []string) {
 		delete(revoked, fingerprint)
 	}
 	maps.DeleteFunc(revoked, func(fingerprint string, _ bool) bool { return had[fingerprint] != "" })
-	stays := map[string]bool{AnonymousUser: true} // see [Accounts.revokeAgain] and [Accounts.keepAnonymous]
+	namesakes := map[string]User{}
 	for _, u := range present.Users {
-		stays[u.Name] = true
+		namesakes[u.Name] = u
 	}
 	var ended []string
 	isGone := map[string]bool{}
 	for _, u := range doc.Users {
-		if u.isIn(revoked) && !stays[u.Name] {
+		namesake, exists := namesakes[u.Name]
+		stays := exists && namesake.sameAccount(u) || u.Name == AnonymousUser // see [Accounts.revokeAgain] and [Accounts.keepAnonymous]
+		if u.isIn(revoked) && !stays {
 			isGone[u.Name] = true
 			ended = append(ended, fmt.Sprintf("user %q", u.Name))
 		}
