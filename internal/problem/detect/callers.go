@@ -32,12 +32,16 @@ func (m *Monitor) SetCallerSource(source CallerSource) {
 func (m *Monitor) keepNamingCallers(ctx context.Context) {
 	var known map[registry.ServiceKey]string
 	var readAt time.Time
+	var seen *List
+	var incidents map[registry.ServiceKey]string // of seen
 	for ctx.Err() == nil {
 		m.mu.Lock()
 		list := m.list
 		source := m.callerSource
 		m.mu.Unlock()
-		incidents := list.incidentsByService()
+		if list != seen {
+			seen, incidents = list, list.incidentsByService()
+		}
 		if source == nil || maps.Equal(incidents, known) && time.Since(readAt) < callersLife {
 			sleep.For(ctx, roundTime)
 			continue

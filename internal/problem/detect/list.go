@@ -75,7 +75,7 @@ func (m *Monitor) newList(all []problem.Problem, now int64) *List {
 		m.complete(p)
 		list.Problems = append(list.Problems, *p)
 	}
-	sortByUrgency(list.Problems)
+	m.order = sortByUrgency(list.Problems, m.order)
 	list.date(m.shared)
 	m.logChanges(opened, before)
 	return list
@@ -87,7 +87,8 @@ type problemID struct{ kind, subject string }
 func identify(p *problem.Problem) problemID { return problemID{p.Kind, p.Subject} }
 
 // sortByUrgency establishes the order of [List.Problems]. Problems are large, so it sorts their indexes, and then moves each problem once.
-func sortByUrgency(problems []problem.Problem) {
+// It returns the sorted indexes. last is an earlier result, or nil. Most rounds have the same problems, so it starts from there.
+func sortByUrgency(problems []problem.Problem, last []int) (order []int) {
 	type key struct {
 		rank  int
 		since time.Time
@@ -95,16 +96,27 @@ func sortByUrgency(problems []problem.Problem) {
 	}
 	keys := make([]key, len(problems))
 	for i := range problems {
-		keys[i] = key{rank(&problems[i]), problems[i].Since, i}
+		from := i
+		if len(last) == len(problems) {
+			from = last[i]
+		}
+		keys[i] = key{rank(&problems[from]), problems[from].Since, from}
 	}
 	slices.SortFunc(keys, func(a, b key) int {
-		if order := cmp.Or(cmp.Compare(a.rank, b.rank), b.since.Compare(a.since)); order != 0 {
-			return order
+		if n := cmp.Or(cmp.Compare(a.rank, b.rank), b.since.Compare(a.since)); n != 0 {
+			return n
 		}
 		p, q := &problems[a.from], &problems[b.from]
 		return cmp.Or(strings.Compare(p.Subject, q.Subject), strings.Compare(p.Kind, q.Kind))
 	})
+	order = make([]int, len(keys))
+	for i := range keys {
+		order[i] = keys[i].from
+	}
 	for start := range keys {
+		if keys[start].from == start {
+			continue
+		}
 		first := problems[start]
 		to := start
 		for from := keys[to].from; from != start; from = keys[to].from { // follow one cycle of the permutation
@@ -115,6 +127,7 @@ func sortByUrgency(problems []problem.Problem) {
 		problems[to] = first
 		keys[to].from = to
 	}
+	return order
 }
 
 // complete sets the callers and the silence of a problem, and of its form for users who may not read its

@@ -103,6 +103,8 @@ type Monitor struct {
 	shared    []problem.Problem // what the other members are told
 	incidents []uint32          // see [report.Incidents]
 	list      *List
+	order     []int         // see [sortByUrgency]
+	basis     listBasis     // of list
 	listedAt  time.Time     // when list was finished
 	listTook  time.Duration // how long that round took
 	// endsKey identifies judgedEnds by their number and their first and last time.
@@ -201,7 +203,7 @@ func (m *Monitor) unsettle() { m.unsettledUntil = m.cfg.Now() + m.settleTime() }
 
 func (m *Monitor) settleTime() int64 { return m.cfg.ReconnectTime.Milliseconds() + settleSlack }
 
-// List returns the open problems, judged up to a second ago. It does not wait for other members, which
+// List returns the open problems, judged up to a second ago; see also [longList]. It does not wait for other members, which
 // report once a second.
 func (m *Monitor) List() *List { return m.recentList(roundTime) }
 
@@ -236,7 +238,6 @@ func (m *Monitor) recentList(maxAge time.Duration) *List {
 	now := m.cfg.Now()
 	result := m.round(now)
 	m.explainTimeouts(&result, now)
-	judged := m.describe(&result)
 	m.shared = reported
 	if now >= m.unsettledUntil {
 		m.shared = append(m.shared, m.delayedExpiries(result.Incidents)...)
@@ -244,8 +245,13 @@ func (m *Monitor) recentList(maxAge time.Duration) *List {
 	m.judgedEnds = m.ends(result.Ends)
 	ofMembers := m.withoutResolved(slices.Concat(m.shared, m.peerProblems(now)))
 	others := slices.Concat(m.clientProblems(ofMembers, now), ofMembers, viewed)
-	m.list = m.newList(append(judged, others...), now)
-	m.list.Ends = m.withOtherEnds(m.judgedEnds)
+	basis := basisOf(&result, others, now)
+	if m.canKeepList(&basis) {
+		m.list.date(m.shared)
+	} else {
+		m.list, m.basis = m.newList(append(m.describe(&result), others...), now), basis
+		m.list.Ends = m.withOtherEnds(m.judgedEnds)
+	}
 	m.listedAt = time.Now()
 	m.listTook = m.listedAt.Sub(began)
 	return m.list

@@ -63,6 +63,48 @@ func TestUnchangedProblemsAreNotWordedAgain(t *testing.T) {
 	}
 }
 
+func TestLongListStaysWhileNothingChanges(t *testing.T) {
+	f := newOutage(t, longList)
+	var reported []problem.Problem
+	f.monitor.cfg.Source = func() []problem.Problem { return reported }
+	next := func() *List {
+		f.now.Add(second)
+		return f.monitor.recentList(0)
+	}
+	lists := map[*List]bool{}
+	for range 20 {
+		list := next()
+		lists[list] = true
+		if behind := f.now.Load() - f.monitor.basis.at; behind >= longListLife || len(list.Problems) != longList {
+			t.Fatalf("the list has %d problems, and is %d ms old", len(list.Problems), behind)
+		}
+	}
+	if len(lists) > 5 {
+		t.Errorf("20 rounds have made %d lists, want at most 5", len(lists))
+	}
+	for _, tt := range []struct {
+		name   string
+		change func()
+	}{
+		{"a problem of the server", func() { reported = []problem.Problem{{Kind: "disk", Subject: "data"}} }},
+		{"a decision", f.monitor.Invalidate},
+		{"a start", func() {
+			f.store.OpenClient("back")
+			f.apply(&registry.Register{
+				Meta: registry.Meta{At: f.Now()}, Service: serviceNamed("app-7"), Owner: registry.Owner{Kind: registry.OwnerConnection, Client: "back"},
+				Instance: registry.Instance{IP: "10.9.0.1", Port: 80, Cluster: registry.DefaultCluster, Weight: 1, Healthy: true, Enabled: true, Ephemeral: true},
+			})
+		}},
+	} {
+		f.now.Add(10 * second)
+		before := next()
+		tt.change()
+		if next() == before {
+			t.Errorf("the list has stayed after %s", tt.name)
+		}
+	}
+}
+
 func TestSortByUrgency(t *testing.T) {
 	var want []problem.Problem
 	for _, severity := range []problem.Severity{problem.Critical, problem.Warning, problem.Note} {
@@ -76,7 +118,7 @@ func TestSortByUrgency(t *testing.T) {
 	for n := range len(want) + 1 {
 		got := slices.Clone(want[:n])
 		random.Shuffle(n, reflect.Swapper(got))
-		sortByUrgency(got)
+		sortByUrgency(got, random.Perm(n/2*2)) // the last order may have another length
 		if !reflect.DeepEqual(got, want[:n]) {
 			t.Fatalf("got %+v, want %+v", got, want[:n])
 		}

@@ -44,12 +44,12 @@ func asApplication(app application.Key) problem.Text {
 }
 
 // markIncident sets the fields that all entries of an incident share, except for [problem.Problem.Incident].
-func markIncident(p *problem.Problem, in *judge.Incident, hosts []string) {
+func markIncident(p *problem.Problem, in *judge.Incident) {
 	p.Application = in.App.Name
 	p.Since = time.UnixMilli(in.Since)
 	p.Bad = time.Duration(in.BadTime) * time.Millisecond
 	p.Failures = in.Failures
-	p.Hosts = hosts
+	p.Hosts = slices.Clip(in.Hosts)
 	p.Down = in.State.IsDown()
 	p.DownTime = time.Duration(in.DownTime) * time.Millisecond
 	p.Processes = in.Up
@@ -60,11 +60,10 @@ func markIncident(p *problem.Problem, in *judge.Incident, hosts []string) {
 
 // appendIncident appends the problems for some entries of an incident, and for the versions that it suspects.
 func (m *Monitor) appendIncident(list []problem.Problem, in *judge.Incident, entries []*judge.Entry) []problem.Problem {
-	hosts := slices.Clone(in.Hosts)
 	for _, s := range in.Suspects {
 		p := m.suspectProblem(s)
 		p.Incident = in.App.String()
-		markIncident(&p, in, hosts)
+		markIncident(&p, in)
 		p.Severity = in.Severity
 		p.Recovering = in.Recovering
 		if p.IsCalm() {
@@ -77,7 +76,7 @@ func (m *Monitor) appendIncident(list []problem.Problem, in *judge.Incident, ent
 	for _, e := range entries {
 		w := m.wordingOf(in, e)
 		p := w.problem
-		markIncident(&p, in, hosts)
+		markIncident(&p, in)
 		p.Recovering = e.Recovering
 		p.Cause = problem.Join(p.Cause, m.describeKeptOut(in.App, e), describeRepeats(in, e))
 		p.Extent = problem.Extent{Harm: harmOf(e, in.Lost), Outages: countedOutages(in, e)}

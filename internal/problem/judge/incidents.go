@@ -211,14 +211,14 @@ func (ev *evaluation) noteBad(worst Entry) {
 	}
 }
 
-// addHost adds an IP address to Hosts, unless that is full.
+// addHost adds an IP address to Hosts, unless that is full. It makes a new slice, because lists of problems share the old one.
 func (in *Incident) addHost(ip string) {
 	if len(in.Hosts) >= problem.MaxHosts {
 		return
 	}
 	i, found := slices.BinarySearch(in.Hosts, ip)
 	if !found {
-		in.Hosts = slices.Insert(in.Hosts, i, ip)
+		in.Hosts = slices.Concat(in.Hosts[:i], []string{ip}, in.Hosts[i:])
 	}
 }
 

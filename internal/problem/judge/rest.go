@@ -10,7 +10,7 @@ import "slices"
 // it after the rules were applied without a note.
 func (ev *evaluation) canRest() bool {
 	a := ev.app
-	if a.Incident == nil || a.up > 0 || len(a.Waits) > 0 || ev.Unsettled || ev.isMarked(a) {
+	if !a.Incident.isSendable() || a.up > 0 || len(a.Waits) > 0 || ev.Unsettled || ev.isMarked(a) {
 		return false
 	}
 	hasDemands := slices.ContainsFunc(a.Provides, func(p *providedService) bool { return len(p.service.Demands) > 0 })
@@ -32,6 +32,12 @@ func (j *Judge) rest(a *app) bool {
 		e.LastBad = j.Now
 	}
 	return true
+}
+
+// isResting reports whether a service has had callers, and all its providers rest. Their incidents are then critical already.
+func (svc *service) isResting() bool {
+	isAwake := func(p *providedService) bool { return !p.app.isResting }
+	return len(svc.Demands) > 0 && len(svc.providers) > 0 && !slices.ContainsFunc(svc.providers, isAwake)
 }
 
 // wakeProviders ends the rest of the applications that provide a service.

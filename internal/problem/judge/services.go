@@ -212,10 +212,11 @@ func (j *Judge) ProviderOf(key registry.ServiceKey) application.Key {
 func (j *Judge) NoteRestore(at int64) { j.restoredAt = max(j.restoredAt, at) }
 
 // EachService calls visit for the services that the judge knows. isUrgent is true if a cluster of the service
-// is empty, so that its demands matter to the second.
+// is empty, so that its demands matter to the second. For an outage that rests, it is true only just after a sweep.
 func (j *Judge) EachService(visit func(key registry.ServiceKey, isUrgent bool)) {
+	hasSwept := j.Now-j.sweptAt < second
 	for key, svc := range j.services {
-		visit(key, svc.hasEmptyCluster())
+		visit(key, (hasSwept || !svc.isResting()) && svc.hasEmptyCluster())
 	}
 	for key := range j.unknown {
 		visit(key, false)
