@@ -71,6 +71,7 @@ type Recorder struct {
 	isRunning   bool
 	tracks      map[string]*track // by key
 	looks       uint64            // counts the looks at the list
+	first       *problem.Problem  // of the list of the last look, which it identifies
 	observedAt  int64
 	returnedAt  int64 // when the last absence ended
 	stillOpenAt int64 // of the last record of kindStillOpen
@@ -90,9 +91,21 @@ func (r *Recorder) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-ticker.C:
-			r.observe()
+			if !r.canSkipLook() {
+				r.observe()
+			}
 		}
 	}
+}
+
+// canSkipLook reports whether the list is long, and still that of a recent look. The monitor keeps such a list while
+// nothing changes.
+func (r *Recorder) canSkipLook() bool {
+	const longList, longestSkip = 1000, maxPause / 3
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	view, age := r.cfg.View(), r.cfg.Now()-r.observedAt
+	return len(view.Open) >= longList && &view.Open[0] == r.first && !view.IsCutOff && age >= 0 && age < longestSkip
 }
 
 // start continues the problems that were open when this member stopped.
@@ -163,6 +176,10 @@ func (r *Recorder) observe() {
 	now := r.cfg.Now()
 	r.noteAbsence(now)
 	r.looks++
+	r.first = nil
+	if len(view.Open) > 0 {
+		r.first = &view.Open[0]
+	}
 	for _, incident := range recordedIncidents(view.Open) {
 		t := r.trackOf(incident, &view, now)
 		t.update(incident, &view, now)
