@@ -34,6 +34,7 @@ func (m *Monitor) keepNamingCallers(ctx context.Context) {
 	var readAt time.Time
 	var seen *List
 	var incidents map[registry.ServiceKey]string // of seen
+	var isKnown bool                             // they equal known
 	for ctx.Err() == nil {
 		m.mu.Lock()
 		list := m.list
@@ -41,8 +42,9 @@ func (m *Monitor) keepNamingCallers(ctx context.Context) {
 		m.mu.Unlock()
 		if list != seen {
 			seen, incidents = list, list.incidentsByService()
+			isKnown = maps.Equal(incidents, known)
 		}
-		if source == nil || maps.Equal(incidents, known) && time.Since(readAt) < callersLife {
+		if source == nil || isKnown && time.Since(readAt) < callersLife {
 			sleep.For(ctx, roundTime)
 			continue
 		}
@@ -50,7 +52,7 @@ func (m *Monitor) keepNamingCallers(ctx context.Context) {
 		if len(incidents) > 0 {
 			callers = source(ctx, incidents)
 		}
-		known = incidents
+		known, isKnown = incidents, true
 		readAt = time.Now()
 		m.mu.Lock()
 		m.callers = callers
