@@ -1,6 +1,6 @@
-# The memory of a new server with 100,000 instances in 10,000 services.
+# The memory of a new server a minute after 100,000 registrations in 10,000 services.
 name: memory
 workloads:
   - workload: fill
     protocol: grpc
-    duration: 2s
+    duration: 60s

@@ -9,6 +9,30 @@ import (
 	"github.com/rollcall-registry/rollcall/test/tooltest"
 )
 
+func TestFixedBudgets(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make check runs it: it starts jq")
+	}
+	jq := tooltest.Path(t, "jq")
+	const (
+		memory = `{"server":"rollcall","config":{"workload":"fill","protocol":"grpc","services":10000,"instances":10,"duration_ns":60e9},` +
+			`"process":{"resident_after":%d}}`
+		call = `{"server":"rollcall","rounds":3,"config":{"workload":%q,"protocol":"grpc"},"process":{"cpu_per_unit_us":%d}}`
+	)
+	registration := func(micros int) string { return fmt.Sprintf(call+","+call, "beat", 10, "register", micros) }
+	for results, kept := range map[string]bool{
+		fmt.Sprintf(memory, 105<<20): true, fmt.Sprintf(memory, 115<<20): false, fmt.Sprintf(memory, 0): false,
+		registration(40): true, registration(50): false, registration(0): false,
+	} {
+		cmd := exec.CommandContext(t.Context(), jq, "-rf", "../calls/budgets.jq")
+		cmd.Stdin = strings.NewReader(`{"results":[` + results + `]}`)
+		out, err := cmd.CombinedOutput()
+		if (err == nil) != kept || strings.Contains(string(out), "MISSED") == kept {
+			t.Errorf("%s ends with %v, want success %t:\n%s", results, err, kept, out)
+		}
+	}
+}
+
 // The budgets of both benchmarks allow a tenth more than the release, but not twice as much, or a missing figure.
 func TestBudgets(t *testing.T) {
 	if testing.Short() {
