@@ -49,7 +49,7 @@ func (m *Monitor) newList(all []problem.Problem, now int64) *List {
 	for i := range m.list.Problems {
 		before[identify(&m.list.Problems[i])] = &m.list.Problems[i]
 	}
-	list := &List{Problems: all[:0], Unanswered: m.unanswered(), Settled: now-m.startedAt >= m.cfg.ReconnectTime.Milliseconds()}
+	list := &List{Problems: all[:0], Unanswered: m.unanswered(), Settled: m.isSettled(now)}
 	var opened []problem.Problem
 	for i := range all {
 		p := &all[i]
@@ -177,4 +177,9 @@ func (m *Monitor) logChanges(opened []problem.Problem, ended map[problemID]*prob
 	if count > maxLogged {
 		m.log.Warn("more problems have opened or ended", "count", count-maxLogged)
 	}
+}
+
+// isSettled reports whether clients have had time to reconnect since the start.
+func (m *Monitor) isSettled(now int64) bool {
+	return now-m.startedAt >= m.cfg.ReconnectTime.Milliseconds()
 }

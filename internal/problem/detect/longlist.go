@@ -43,6 +43,7 @@ func basisOf(r *judge.Result, others []problem.Problem, now int64) listBasis {
 func (m *Monitor) canKeepList(next *listBasis) bool {
 	last := &m.basis
 	isRecent := !m.listedAt.IsZero() && last.at <= next.at && next.at-last.at < longListLife
-	return len(m.list.Problems) >= longList && isRecent && next.judgedAt == last.judgedAt &&
+	isAsComplete := m.list.Settled == m.isSettled(next.at) && slices.Equal(m.list.Unanswered, m.unanswered())
+	return len(m.list.Problems) >= longList && isRecent && isAsComplete && next.judgedAt == last.judgedAt &&
 		next.incidents == last.incidents && next.suspects == last.suspects && next.remainder == last.remainder && slices.Equal(next.others, last.others)
 }

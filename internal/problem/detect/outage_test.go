@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-registry/rollcall/api/opsv1"
 	"github.com/rollcall-registry/rollcall/internal/command"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/problem"
@@ -88,6 +89,7 @@ func TestLongListStaysWhileNothingChanges(t *testing.T) {
 	}{
 		{"a problem of the server", func() { reported = []problem.Problem{{Kind: "disk", Subject: "data"}} }},
 		{"a decision", f.monitor.Invalidate},
+		{"the answer of a silent member", func() { f.monitor.list.Unanswered = make([]opsv1.Unanswered, 1) }},
 		{"a start", func() {
 			f.store.OpenClient("back")
 			f.apply(&registry.Register{
