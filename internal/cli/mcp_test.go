@@ -298,7 +298,7 @@ func TestMCPDeletesWhatAFailureHasLeft(t *testing.T) {
 	id := strings.Trim(m.field("weather", "id"), `"`)
 	m.want("config delete mcp-server/"+id+"-1.0-mcp-server.json", exitOK)
 	m.want("config delete mcp-server-versions/"+id+"-mcp-versions.json", exitOK)
-	m.want("mcp delete weather", exitFailed, "the fixed addresses that remain of weather", "nothing was changed")
+	m.want("mcp delete weather", exitFailed, "the fixed addresses that remain of public/weather@1.0", "nothing was changed")
 	m.want("mcp delete --yes weather", exitOK, "deleted the fixed addresses that remained of 1 version of weather")
 	m.want("mcp delete --yes weather", exitFailed, `"weather" not found`)
 }
