@@ -23,6 +23,8 @@ const scriptMark = "deploying"
 
 // commandRun is one run of a rollcall command against the servers of a cell.
 type commandRun struct {
+	hold time.Duration // of its rollout, if that may outlast the usual limit
+
 	cell *cell
 	// script is called when the command's script prints scriptMark. The command waits for it.
 	script func()
@@ -50,7 +52,7 @@ func (r *commandRun) executeUntil(ctx context.Context, args ...string) {
 	for _, m := range c.members {
 		servers = append(servers, m.cfg.Advertise)
 	}
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute+r.hold)
 	defer cancel()
 	c.logf("$ rollcall %s", strings.Join(args, " "))
 	began := time.Now()
