@@ -59,6 +59,7 @@ func TestConsole(t *testing.T) {
 	for name, test := range map[string]func(t *testing.T, chromium context.Context){
 		"find a failing instance and take it out": testOperate,
 		"live updates":                testLive,
+		"undo keeps a drain":          testUndoKeepsDrain,
 		"problems by namespace":       testProblemsByNamespace,
 		"recovering problems":         testRecovering,
 		"crash loop":                  testCrashLoop,
@@ -155,6 +156,25 @@ func TestConsole(t *testing.T) {
 	}
 }
 
+// testUndoKeepsDrain lets another operator drain an instance before the undo of its weight.
+func testUndoKeepsDrain(t *testing.T, chromium context.Context) {
+	s := servertest.New(t)
+	register(t, s, "orders", "10.0.0.1:80")
+	register(t, s, "orders", "10.0.0.2:80", "weight=5")
+	p := newTab(t, chromium, s.URL()+"/#/service/public/DEFAULT_GROUP/orders")
+	p.clickInRow("10.0.0.2:80", "Weight")
+	p.fill("dialog input[name=weight]", "9")
+	p.click("dialog footer button", "Set weight")
+	p.see("#messages", "10.0.0.2:80: 9")
+	post(t, s, "POST", "/rollcall/v1/instances/drain?service=orders", "instance=10.0.0.2:80")
+	p.click("#messages button", "Undo")
+	p.until(`/Undone.*Drained/.test(document.querySelector('#messages').innerText)`)
+	p.see("#instances tbody tr", "Drained")
+	post(t, s, "POST", "/rollcall/v1/instances/undrain?service=orders", "instance=10.0.0.2:80")
+	p.until(`[...document.querySelectorAll('#instances tbody tr')].some((r) => !r.innerText.includes('Drained') &&
+		r.querySelector('.number')?.innerText.trim() === '5')`)
+}
+
 func testOperate(t *testing.T, chromium context.Context) {
 	s := servertest.New(t)
 	register(t, s, "billing", "10.0.0.1:80")
@@ -187,18 +207,6 @@ func testOperate(t *testing.T, chromium context.Context) {
 	p.click("dialog footer button", "Set weight")
 	p.see("#messages", "10.0.0.2:80: 7")
 	p.click("#messages p:last-child button", "Undo")
-	p.see("#instances tbody tr .number", "5")
-
-	// Another operator drains the instance before the undo.
-	p.click("main .actions button", "Weight")
-	p.fill("dialog input[name=weight]", "9")
-	p.click("dialog footer button", "Set weight")
-	p.see("#messages", "10.0.0.2:80: 9")
-	post(t, s, "POST", "/rollcall/v1/instances/drain?service=orders", "instance=10.0.0.2:80")
-	p.see("#instances tbody tr", "Drained")
-	p.click("#messages p:last-child button", "Undo")
-	p.until(`/Undone.*Drained/.test(document.querySelector('#messages p:last-child').innerText)`)
-	post(t, s, "POST", "/rollcall/v1/instances/undrain?service=orders", "instance=10.0.0.2:80")
 	p.see("#instances tbody tr .number", "5")
 
 	p.click("main .actions button", "Disable")
@@ -397,6 +405,7 @@ func testManyInstances(t *testing.T, chromium context.Context) {
 	}
 	p := newTab(t, chromium, s.URL()+"/#/service/public/DEFAULT_GROUP/big")
 	p.see(".filters output", "1,000 instances")
+	p.see(".rollout", "Instances by") // it is read separately, and moves the table when it appears
 	p.script(`scrollTo(0, document.body.scrollHeight)`)
 	p.see("#instances a", "10.1.9.199:80")
 	if rows := evaluate[int](p, `document.querySelectorAll('#instances tr').length`); rows > 100 {
