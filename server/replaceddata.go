@@ -28,7 +28,7 @@ func (c *components) restoreObjections() (found []confirm.Objection, err error) 
 	}
 	delete(records, "namespace")
 	delete(records, "switches")
-	if len(records) > 0 {
+	if len(records) > 0 || len(c.mustRun.Since()) > 0 {
 		object("services", fmt.Sprintf("the stored services (%d), persistent instances (%d), overrides and marks", records["service"], records["instance"]))
 	}
 	d := c.directory
@@ -42,10 +42,10 @@ func (c *components) restoreObjections() (found []confirm.Objection, err error) 
 	return found, err
 }
 
-// countRegistryRecords counts the lines that a backup has for services and their marks, by kind.
+// countRegistryRecords counts the lines that a backup has for the registry, by kind.
 func (d *domains) countRegistryRecords() (map[string]int, error) {
 	var lines bytes.Buffer
-	for _, domain := range d.table.Only("", "must-run") {
+	for _, domain := range d.table.Only("") {
 		if write := domain.FSM.Backup(); write != nil {
 			if err := write(&lines); err != nil {
 				return nil, err

@@ -157,6 +157,16 @@ func TestRestoreLeavesThePermissionsOfANamespaceOver(t *testing.T) {
 	s.want("namespaces add planned", exitOK)
 }
 
+func TestRestoreObjectsToMustRunMarks(t *testing.T) {
+	t.Parallel()
+	w := newWorkplace(t).with("ROLLCALL_NAMESPACE=")
+	w.run("backup @b", exitOK)
+	w.run("must-run gateway", exitOK)
+	w.run("restore @b", exitFailed, "replaced-data services")
+	w.run("restore --yes @b", exitOK)
+	w.run("restore @b", exitOK) // the list of marks is now empty
+}
+
 func restoreObjections() []objectionCase {
 	return []objectionCase{{confirm.ReplacedData, func(t *testing.T) (Process, []string, func()) {
 		w := newWorkplace(t).with("ROLLCALL_NAMESPACE=")
