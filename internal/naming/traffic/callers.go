@@ -118,7 +118,7 @@ func (c *Controller) AwaitCallers(ctx context.Context, plan *Plan) (Callers, err
 		if callers.Pending == 0 && len(callers.Unanswered) == 0 || left <= 0 {
 			callers.Refusals = c.awaitSilent(ctx, services, callers.Refusals)
 			callers.chooseCacheTime(isOnlyDubbo, plan.order.For)
-			callers.Remaining = max(callers.CacheTime+min(left, 0), 0)
+			callers.Remaining = max(callers.CacheTime+min(time.Until(deadline), 0), 0)
 			return callers, ctx.Err()
 		}
 		if !sleep.For(ctx, min(acknowledgementPoll, left)) {

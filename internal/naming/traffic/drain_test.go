@@ -15,6 +15,7 @@ import (
 	"github.com/rollcall-registry/rollcall/internal/members/memberstest"
 	"github.com/rollcall-registry/rollcall/internal/naming"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
+	"github.com/rollcall-registry/rollcall/internal/problem"
 )
 
 var (
@@ -300,6 +301,25 @@ func TestAwaitCallers(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestGraceOfASilentProxyIsPartOfTheWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		r.Register(registration(web))
+		r.Open("c1")
+		k := registry.SubscriberKey{Client: "c1", Addr: netip.MustParseAddrPort("10.0.0.9:9")}
+		proxy := &registry.Subscriber{SubscriberKey: k, Service: orders, Protocol: registry.ProtocolGRPC, App: problem.RenderAppPrefix + "/f"}
+		r.Must(r.Subscribe(t.Context(), testCause, proxy))
+		r.Advance(time.Second)
+		plan := r.order(Order{Action: Drain}, machine)
+		began := time.Now()
+		callers, err := r.AwaitCallers(t.Context(), plan)
+		got := fmt.Sprintf("waited %v, refusals %d, remaining %v", time.Since(began), len(callers.Refusals), callers.Remaining)
+		if want := "waited 16s, refusals 1, remaining 34s"; got != want || err != nil {
+			t.Errorf("got %s, %v; want %s", got, err, want)
+		}
+	})
 }
 
 func TestShortTimeLimitKeepsTheShortWait(t *testing.T) {
