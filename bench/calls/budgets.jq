@@ -36,7 +36,7 @@ def fixed_budgets($all):
       | select(.server == "rollcall" and .config.workload == "beat" and .config.protocol == "grpc" and (.config.rate | not))
       | .process.cpu_per_unit_us
       | if $own > 0 and . > 0 then $own / . else null end
-      | at_most("processor time over that of a heartbeat"; 4.5)
+      | at_most("processor time over that of a heartbeat"; 2.3)
     else
       empty
     end;
