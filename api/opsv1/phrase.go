@@ -20,7 +20,7 @@ type Notice struct {
 // Objection is something that a change would lose or expose. It stops the change until the parameter accept covers it.
 type Objection struct {
 	Kind    string `json:"kind"`              // such as "hotfix"
-	Subject string `json:"subject,omitempty"` // such as "PAY/till.properties@2"
+	Subject string `json:"subject,omitempty"` // such as "prod/PAY/till.properties@2"
 	// Accept is the value of the parameter accept that covers this objection and no other.
 	Accept string  `json:"accept"`
 	Text   string  `json:"text"`

@@ -49,7 +49,7 @@ func matchable(subject string) string {
 // subjects. In both parts, * stands for any text, and \* for a star.
 type Accepted []string
 
-// Everything accepts all objections. Nacos's routes use it, because their callers cannot accept any.
+// Everything accepts all objections.
 func Everything() Accepted { return Accepted{"*"} }
 
 // With returns a with all objections of kinds added. It does not change a.

@@ -22,9 +22,9 @@ func applyCommand(p *program.Process) *cobra.Command {
 layout. With --group, the files may also be directly in DIR, as in a mounted ConfigMap. Unchanged
 files create no version. Dubbo's run-time metadata is overwritten only with --framework-data.
 
-The apply is refused if it would undo a hotfix: a key that has changed since the last apply of that
-file, or before the first one since the export, and whose new value the file lacks. Copy the hotfix
-into the file. After a rollback, a file that corrects one of the undone keys passes.
+The apply is refused if it would undo a hotfix: a key that has changed since that file was last
+applied or exported, and whose new value the file lacks. Copy the hotfix into the file. After a
+rollback, a file that corrects one of the undone keys passes.
 
 Hidden files, files outside a group's folder and editor backups (~, #...#, .bak, .orig, .rej, .swp,
 .swo, .tmp) are skipped. They are listed, except for git's own files and documentation. Relative
