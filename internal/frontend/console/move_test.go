@@ -92,7 +92,8 @@ func testMoveToHTTPS(v visit) {
 			t.Fatal(err)
 		}
 		c.port.Store(port)
-		v.open("about:blank")
+		// Firefox fails this navigation if that of the previous case reaches its error page meanwhile.
+		waittest.Until(t, "the browser opens an empty page", func() bool { return v.navigate("about:blank") == nil })
 		v.run(`(setTimeout(() => { location.href = %q }), '')`, address+"/nacos/")
 		if !tt.speaksTLS {
 			v.see("Log in")
