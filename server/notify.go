@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/rollcall-registry/rollcall/internal/naming/application"
 	"github.com/rollcall-registry/rollcall/internal/naming/registry"
 	"github.com/rollcall-registry/rollcall/internal/notify"
 	"github.com/rollcall-registry/rollcall/internal/problem/detect"
@@ -39,10 +40,11 @@ func (s *Server) newNotifier(c *cores, monitor *detect.Monitor) (*notify.Notifie
 // namesInUse returns the names that filters can match. After a restart, the monitor remembers the applications that
 // have not registered again yet, and so their namespaces.
 func (c *cores) namesInUse(monitor *detect.Monitor) notify.Names {
-	applications := slices.Collect(maps.Keys(monitor.Services()))
+	var applications []application.Key
 	names := map[string]string{registry.DefaultNamespace: registry.DefaultNamespace}
-	for _, app := range applications {
-		names[app.Namespace] = app.Namespace
+	for _, app := range monitor.Census() {
+		applications = append(applications, app.Key)
+		names[app.Key.Namespace] = app.Key.Namespace
 	}
 	for _, id := range slices.AppendSeq(c.core.ServiceNamespaces(), maps.Keys(c.configs.Counts())) {
 		names[id] = id

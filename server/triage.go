@@ -11,7 +11,7 @@ import (
 // triageDesk returns the API for silences, resolutions and the mark "must run".
 func (c *alerting) triageDesk() *triage.Desk {
 	return &triage.Desk{
-		State: c.triageState, Marks: c.mustRun, Services: c.problems.Services, Log: c.log, Now: c.clusterTime, Stored: c.problems.Invalidate,
+		State: c.triageState, Marks: c.mustRun, ServicesOf: c.problems.ServicesOf, Log: c.log, Now: c.clusterTime, Stored: c.problems.Invalidate,
 		Open: func() []problem.Problem { return c.problems.List().Problems },
 	}
 }

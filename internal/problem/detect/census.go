@@ -28,13 +28,12 @@ func (m *Monitor) ConfigsOf(key application.Key) map[catalog.Key]bool {
 	return m.judge.ConfigsOf(key)
 }
 
-// Services returns the names of the services that each application provides or has provided.
-func (m *Monitor) Services() map[application.Key][]string {
-	services := map[application.Key][]string{}
-	for _, r := range m.Census() {
-		services[r.Key] = r.Services
-	}
-	return services
+// ServicesOf returns the names of the services that an application provides or has provided.
+func (m *Monitor) ServicesOf(key application.Key) []string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.catchUp()
+	return m.judge.ServicesOf(key)
 }
 
 // MissingByService counts the instances of each service that are lost, no longer registered and not replaced.

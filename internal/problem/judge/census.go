@@ -85,6 +85,16 @@ func (j *Judge) Census() []Remembered {
 	return list
 }
 
+// ServicesOf returns the names of the services that an application provides or has provided.
+func (j *Judge) ServicesOf(key application.Key) (names []string) {
+	if a := j.apps[key]; a != nil {
+		for _, p := range a.Provides {
+			names = append(names, p.Service)
+		}
+	}
+	return names
+}
+
 // ConfigsOf returns the configurations that an application listens to. A value is true if only the listener's IP
 // address links the configuration to the application.
 func (j *Judge) ConfigsOf(key application.Key) map[catalog.Key]bool {

@@ -47,8 +47,8 @@ type Desk struct {
 	State *State
 	Marks *Marks
 	Log   Log
-	// Services returns the names of the services that each application provides or has provided.
-	Services func() map[application.Key][]string
+	// ServicesOf returns the names of the services that an application provides or has provided.
+	ServicesOf func(application.Key) []string
 	// Open returns the open problems of the cluster.
 	Open func() []problem.Problem
 	// Stored is called after a decision of this desk was applied.

@@ -16,11 +16,10 @@ import (
 // MustRun returns the marks that a user may read.
 func (d *Desk) MustRun(user User) opsv1.MustRunList {
 	list := opsv1.MustRunList{Marks: []opsv1.MustRun{}}
-	services := d.Services()
 	for _, mark := range d.Marks.read().list {
 		key := keyOf(mark.ApplicationName)
 		mayRead := func(name string) bool { return allowsService(user.Rights, auth.Read, key, name) }
-		if mayRead(key.Name) || slices.ContainsFunc(services[key], mayRead) {
+		if mayRead(key.Name) || slices.ContainsFunc(d.ServicesOf(key), mayRead) {
 			list.Marks = append(list.Marks, mark)
 		}
 	}
@@ -38,7 +37,7 @@ func (d *Desk) SetMustRun(ctx context.Context, user User, app opsv1.ApplicationN
 		return invalid("application", phrase.New("must-run-unnamed", "specify one application in one namespace and group, without *",
 			"请指定某个命名空间和分组中的一个应用，不能使用 *。"))
 	}
-	services := d.Services()[key]
+	services := d.ServicesOf(key)
 	if len(services) == 0 {
 		services = []string{key.Name}
 	}
