@@ -105,7 +105,7 @@ func (c *testCluster) newMember(place int, epoch uint64, saved *disk) *member {
 	m.monitor = detect.New(judging)
 	m.list.Store(m.monitor.List())
 	m.desk = &triage.Desk{
-		State: decisions, Marks: mustRun, Services: m.monitor.Services, Log: m, Now: time.Now, Stored: m.monitor.Invalidate,
+		State: decisions, Marks: mustRun, ServicesOf: m.monitor.ServicesOf, Log: m, Now: time.Now, Stored: m.monitor.Invalidate,
 		Open: func() []problem.Problem { return m.monitor.List().Problems },
 	}
 
