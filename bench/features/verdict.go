@@ -18,7 +18,6 @@ var reasons = map[string]string{
 	"fleet":        "no index leads from an address or a client to its instances, connections and listeners; see docs/performance.md",
 	"writes":       "a change of the accounts or of the marks of maintenance copies all of them, which takes a few milliseconds at their limits",
 	"erases":       "a content is gone from the disk only after new snapshots of the whole store",
-	"waits":        "the command waits for seconds, in which the fleet's health checks vary by more than its own cost",
 	"all":          "the input is a whole namespace or store, and the answer only a summary",
 }
 
