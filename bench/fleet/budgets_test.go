@@ -22,7 +22,7 @@ func TestFixedBudgets(t *testing.T) {
 	registration := func(micros int) string { return fmt.Sprintf(call+","+call, "beat", 10, "register", micros) }
 	for results, kept := range map[string]bool{
 		fmt.Sprintf(memory, 105<<20): true, fmt.Sprintf(memory, 115<<20): false, fmt.Sprintf(memory, 0): false,
-		registration(40): true, registration(50): false, registration(0): false,
+		registration(20): true, registration(25): false, registration(0): false,
 	} {
 		cmd := exec.CommandContext(t.Context(), jq, "-rf", "../calls/budgets.jq")
 		cmd.Stdin = strings.NewReader(`{"results":[` + results + `]}`)
