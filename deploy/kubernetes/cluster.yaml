@@ -117,7 +117,7 @@ spec:
           labelSelector: {matchLabels: {app.kubernetes.io/name: "rollcall"}}
       containers:
         - name: rollcall
-          image: "registry.example.com/rollcall:v1.5.0-devel"
+          image: "registry.example.com/rollcall:v1.5.0"
           imagePullPolicy: IfNotPresent
           args:
             - serve

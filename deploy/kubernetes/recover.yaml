@@ -31,7 +31,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: recover
-          image: "registry.example.com/rollcall:v1.5.0-devel"
+          image: "registry.example.com/rollcall:v1.5.0"
           imagePullPolicy: IfNotPresent
           args: [members, recover, --data-dir=/var/lib/rollcall/data, "--voters=ID"]
           resources:

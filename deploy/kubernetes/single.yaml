@@ -67,7 +67,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: rollcall
-          image: "registry.example.com/rollcall:v1.5.0-devel"
+          image: "registry.example.com/rollcall:v1.5.0"
           imagePullPolicy: IfNotPresent
           args:
             - serve

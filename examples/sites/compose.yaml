@@ -2,7 +2,7 @@
 name: rollcall-sites
 
 x-site: &site
-  image: ${IMAGE:-rollcall:v1.5.0-devel}
+  image: ${IMAGE:-rollcall:v1.5.0}
   restart: unless-stopped
   stop_grace_period: 30s
   healthcheck: {test: [CMD, rollcall, ready], interval: 10s}

@@ -36,7 +36,7 @@ func Core(version string) string {
 
 // source is the version of this source. While the product differs from the last release, it is the next version with -devel. A
 // release has no such suffix, because a build may see no tags, as in Docker.
-const source = "v1.5.0-devel"
+const source = "v1.5.0"
 
 // pseudoVersion matches the version that Go makes up for a commit without a tag. Its number comes from
 // an earlier tag, so only the commit at its end is of use.
