@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/rollcall-registry/rollcall/api/opsv1"
+	"github.com/rollcall-registry/rollcall/internal/cli"
 	"github.com/rollcall-registry/rollcall/test/processtest"
 )
 
@@ -140,15 +141,21 @@ func (d *downgrade) wantRefusal(t *testing.T, m *member, text string) {
 	d.wasRefused = true
 }
 
-// withCopy also keeps the current configurations, by an export of this version.
+// withCopy also keeps the current configurations, by an export of this version that opens a sealed value.
 func (d *downgrade) withCopy(t *testing.T) {
 	m := d.members[0]
 	d.upgradeAll(t)
 	d.startAll(t, thisVersion)
-	_, export := m.operate(http.MethodGet, "/configs/export", "")
+	m.publish(t, "db.yaml", clearPassword)
+	m.awaitSuccess(t, sealings()[0])
+	if _, stored := m.operate(http.MethodGet, "/config?dataId=db.yaml", ""); !strings.Contains(string(stored), "SEALED(") {
+		t.Fatalf("the password is not sealed: %s", stored)
+	}
 	file := filepath.Join(t.TempDir(), "public.zip")
-	if err := os.WriteFile(file, export, 0o600); err != nil {
-		t.Fatal(err)
+	var output strings.Builder
+	export := []string{"config", "export", "-s", m.address(), "-n", "public", "--open", file}
+	if code := cli.Run(t.Context(), cli.Process{Args: export, Stdout: &output, Stderr: &output}); code != 0 {
+		t.Fatalf("config export: exit code %d: %s", code, &output)
 	}
 	d.stopAll()
 	content := useCopy(m)
@@ -159,6 +166,7 @@ func (d *downgrade) withCopy(t *testing.T) {
 		t.Fatalf("config import: %v: %s", err, out)
 	}
 	awaitContent(t, d.members, "after the upgrade")
+	awaitPassword(t, m)
 }
 
 // restartWith stops a member of three, and starts it with a program and a directory.
