@@ -320,6 +320,13 @@ func checkDurable(t *testing.T, base string, files release) {
 	if files.format >= 8 {
 		checkAnswers(t, base, []answer{{"a network in maintenance", "/rollcall/v1/maintenance", []string{`127.13.8.0/24`, `laptops`}}})
 	}
+	if files.format >= 9 {
+		checkAnswers(t, base, []answer{
+			{"a sealed value", "/rollcall/v1/config?dataId=sealed.yaml", []string{`password: SEALED(v1.`}},
+			{"the key that opens it", configPath + "sealed.yaml", []string{`password: hunter2`}},
+			{"the base of a hotfix", "/rollcall/v1/export", []string{`"source":"shop","last":2,"versions":2,"bases":{"list":[{"origin":"apply","version":1}]}`}},
+		})
+	}
 	const (
 		list   = "/nacos/v1/ns/instance/list?serviceName="
 		orders = list + "shop@@orders"

@@ -41,4 +41,7 @@
 //
 // testdata/released-8-facts.zip has what record-facts.sh made v1.4.0 write: the facts for which format 9 has fields, in
 // a log, in a snapshot and in a backup.
+//
+// testdata/released-9.zip has the same as released-8.zip from v1.5.0, which wrote format 9, and also a sealed value
+// and the base of an applied configuration.
 package upgrade

@@ -84,6 +84,12 @@ operate() {
   publish "$1" leaked.yaml 'password: leaked'
   publish "$1" leaked.yaml 'password: changed'
   at "$1" config erase --yes leaked.yaml 1
+  publish "$1" sealed.yaml 'password: hunter2'
+  at "$1" config seal sealed.yaml password
+  mkdir -p git/DEFAULT_GROUP
+  echo 'pool: 1' > git/DEFAULT_GROUP/applied.yaml
+  at "$1" config apply --source shop git
+  publish "$1" applied.yaml 'pool: 2' # a hotfix
   for host in 10 11 12; do at "$1" register --metadata preserved.heart.beat.timeout=600000 --metadata preserved.ip.delete.timeout=600000 carts "127.13.9.$host:9000"; done
   at "$1" disable carts 127.13.9.10:9000
   at "$1" deregister carts 127.13.9.11:9000

@@ -26,7 +26,7 @@ import (
 const configPath = "/nacos/v1/cs/configs?group=DEFAULT_GROUP&dataId="
 
 // lastRecorded is the newest format that record.sh has recorded.
-const lastRecorded = 8
+const lastRecorded = 9
 
 // recorded returns a folder of the archive that record.sh has written for a format.
 func recorded(t *testing.T, format int, folder string) release {
