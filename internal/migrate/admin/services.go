@@ -119,6 +119,9 @@ type clusterAnswer struct {
 func (a *clusterAnswer) cluster() Cluster {
 	c := Cluster{Name: cmp.Or(a.Name, a.ClusterName), Probe: a.HealthChecker, Metadata: a.Metadata}
 	c.Probe.Type = cmp.Or(c.Probe.Type, "TCP")
+	if c.Probe.Type == "HTTP" { // Rollcall reports 0 for a probe that has the default
+		c.Probe.Status = cmp.Or(c.Probe.Status, http.StatusOK)
+	}
 	if own := cmp.Or(a.UseIPPort4Check, a.UseInstancePortForCheck); own != nil && !*own {
 		c.Port = cmp.Or(a.DefCkport, a.DefaultCheckPort, a.HealthyCheckPort)
 	}
