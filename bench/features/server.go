@@ -171,18 +171,39 @@ func (s *server) run(ctx context.Context, st step, answers *[][]byte) (c cost, e
 	} else {
 		answer, err = s.call(ctx, line, input)
 	}
+	purges := st.reason == "erases"
+	if err == nil && purges {
+		err = s.awaitPurge(ctx, began)
+	}
 	if err != nil {
 		return c, err
 	}
 	time.Sleep(time.Millisecond) // The kernel adds the time of a thread when that sleeps.
 	after, err := s.cpu()
 	c.server = after - before
-	if c.command > 0 { // The server waits during most of a command, but not during a route.
+	if c.command > 0 || purges { // The server waits during most of these, but not during another route.
 		c.server = max(0, c.server-time.Duration(s.idle*float64(time.Since(began))))
 	}
 	c.answer = len(answer)
 	*answers = slices.Insert(*answers, 0, answer)
 	return c, err
+}
+
+// awaitPurge waits until the server has finished a rewrite of its files after a time. An erasure that closely follows another
+// returns before that, so later rows would be charged for it.
+func (s *server) awaitPurge(ctx context.Context, after time.Time) error {
+	path := filepath.Join(s.dir, "data", "raft", "purge")
+	for time.Since(after) < 2*time.Minute {
+		if info, err := os.Stat(path); err == nil && info.ModTime().After(after) {
+			if state, _ := os.ReadFile(path); string(state) == "done\n" {
+				return nil
+			}
+		}
+		if err := pause(ctx, 50*time.Millisecond); err != nil {
+			return err
+		}
+	}
+	return fmt.Errorf("%s reports no finished purge after two minutes", path)
 }
 
 func (s *server) expand(text string, answers [][]byte) string {
