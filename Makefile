@@ -1,4 +1,4 @@
-# `make` lists the targets. CI runs `make tools`, `make test` and `make check`. Longer recipes are in scripts/.
+# `make` lists the targets. test/README.md says which of them CI runs. Longer recipes are in scripts/.
 
 BIN      := bin/rollcall
 TOOL     := go tool -modfile=tools/go.mod
@@ -36,7 +36,7 @@ test: bin/gotestsum ## run the short tests; needs only Go (PACKAGES=./its/packag
 	@echo "Long tests and integration tests are skipped; make check runs them."
 	bin/gotestsum --format-hide-empty-pkg --hide-summary skipped -- -short -vet=off -timeout 30m -p $(JOBS) -parallel 8 $(PACKAGES)
 
-check: bin/gotestsum bin/all.work ## run what CI runs (STAGES="lint race full integration storm clients")
+check: bin/gotestsum bin/all.work ## run all checks of a change (STAGES="lint race full integration storm clients")
 	@scripts/check.sh $(STAGES)
 
 tools: ## install the programs that `make check` needs (Debian, Ubuntu)

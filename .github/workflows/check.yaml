@@ -1,4 +1,4 @@
-# Runs the parts of .ci/run as separate jobs. test/README.md says what each proves.
+# Runs `make test` and the stages of `make check` as separate jobs. test/README.md says what each proves.
 name: Check
 
 on:
