@@ -125,3 +125,25 @@ func TestParse(t *testing.T) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
+
+func TestSampled(t *testing.T) {
+	const slow = 2 * longestGroup
+	for _, c := range []struct {
+		name                 string
+		attempt, repetitions int
+		used, elapsed        time.Duration
+		want                 bool
+	}{
+		{"nothing has run", 1, 0, 0, slow, false},
+		{"a slow group", 1, 1, 0, slow, true},
+		{"a slow group that has failed", 2, 1, enoughCPU, slow, false},
+		{"its last repetition", 2, fewestRepetitions, 0, slow, true},
+		{"an expensive group", 1, 1, enoughCPU, 0, false},
+		{"an expensive group with a median", 1, fewestRepetitions, enoughCPU, 0, true},
+		{"a cheap group", 1, fewestRepetitions, enoughCPU - 1, 0, false},
+	} {
+		if got := sampled(c.attempt, c.repetitions, c.used, c.elapsed); got != c.want {
+			t.Errorf("%s: sampled is %v, want %v", c.name, got, c.want)
+		}
+	}
+}

@@ -17,9 +17,8 @@ const (
 	enoughCPU         = 30 * time.Millisecond
 	longestGroup      = time.Second
 
-	// The groups with a failing row are measured again after a pause, in which a collection of garbage ends and caches expire.
-	attempts     = 3
-	attemptPause = 2 * time.Second
+	// The groups with a failing row are measured again after the servers have settled: a collection of garbage ends, and caches expire.
+	attempts = 3
 )
 
 // A side is one of the two things that a row compares.
@@ -56,10 +55,10 @@ func (b *bench) compare(ctx context.Context, table string, usual, large side, ju
 			open = append(open, trial{g, make([]outcome, len(g))})
 		}
 	}
-	for attempt := 1; len(open) > 0 && (attempt == 1 || pause(ctx, attemptPause) == nil); attempt++ {
+	for attempt := 1; ; attempt++ {
 		var again []trial
 		for _, t := range open {
-			costs, err := b.measure(ctx, t.group, [2]side{usual, large})
+			costs, err := b.measure(ctx, t.group, [2]side{usual, large}, attempt)
 			if ctx.Err() != nil {
 				return
 			}
@@ -79,9 +78,15 @@ func (b *bench) compare(ctx context.Context, table string, usual, large side, ju
 			}
 		}
 		open = again
-		if len(open) > 0 {
-			fmt.Fprintf(b.out, "%8s(measuring %d groups again)\n", "", len(open))
+		if len(open) == 0 {
+			return
 		}
+		// Earlier rows change what a server needs without calls, which decides the result of a command that mostly waits.
+		if err := settle(ctx, usual.server, large.server); err != nil {
+			b.report("the servers without calls", err.Error())
+			return
+		}
+		fmt.Fprintf(b.out, "%8s(measuring %d groups again; without calls, %.1f and %.1f %% of a core)\n", "", len(open), 100*usual.idle, 100*large.idle)
 	}
 }
 
@@ -90,12 +95,12 @@ func (b *bench) selects(g group) bool {
 }
 
 // measure returns the median costs of a group's steps. The sides take turns, so that a busy machine slows both.
-func (b *bench) measure(ctx context.Context, g group, sides [2]side) (medians [2][]result, err error) {
+func (b *bench) measure(ctx context.Context, g group, sides [2]side, attempt int) (medians [2][]result, err error) {
 	samples := [2][][]result{make([][]result, len(g)), make([][]result, len(g))}
 	var used time.Duration
 	began := time.Now()
 	for repetition := range mostRepetitions {
-		if repetition >= fewestRepetitions && used >= enoughCPU*time.Duration(len(g)) || repetition > 0 && time.Since(began) > longestGroup {
+		if sampled(attempt, repetition, used/time.Duration(len(g)), time.Since(began)) {
 			break
 		}
 		b.counter++
@@ -124,6 +129,15 @@ func (b *bench) measure(ctx context.Context, g group, sides [2]side) (medians [2
 		}
 	}
 	return medians, nil
+}
+
+// sampled reports whether a group has been repeated often enough, given the CPU time of its average step and its duration so far.
+// Only the first attempt may cut a slow group short, because a single sample can include unrelated work of the server.
+func sampled(attempt, repetitions int, used, elapsed time.Duration) bool {
+	if repetitions < fewestRepetitions {
+		return attempt == 1 && repetitions > 0 && elapsed > longestGroup
+	}
+	return used >= enoughCPU || elapsed > longestGroup
 }
 
 // median returns the median times, which the server's periodic work does not change.
