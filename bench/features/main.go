@@ -148,12 +148,12 @@ func (b *bench) bothSizes(ctx context.Context) error {
 		b.compare(ctx, features, side{usual.server, change}, side{large.server, change}, byGrowth)
 	}
 	if b.wants(pages) {
-		b.title("A page of the large store for the administrator, and with %d permissions: at most five times, or %v", permissions, floor)
+		b.title("A page of the large store for the administrator, and with %d permissions: at most five times, or %v", permissions, pageFloor)
 		limited := *large.server
 		if err := limited.login(ctx, "limited"); err != nil {
 			return err
 		}
-		b.compare(ctx, pages, large, side{server: &limited}, atMost(5, floor))
+		b.compare(ctx, pages, large, side{server: &limited}, atMost(5, pageFloor))
 	}
 	if !b.wants(afterOutage + wholeStore) {
 		return nil

@@ -39,6 +39,9 @@ serve ! all
   config apply -n n1 {dir}/bases ! all`
 )
 
+// pageFloor is the CPU time up to which no page fails. Checking each service against all permissions takes 7 ms on a slow machine.
+const pageFloor = 10 * time.Millisecond
+
 // atMost returns a judge of the factor between the costs.
 func atMost(factor int, noise time.Duration) judge {
 	return func(_ step, usual, large cost) string { return exceeds(usual, large, factor, noise) }
