@@ -39,7 +39,7 @@ serve ! all
   config apply -n n1 {dir}/bases ! all`
 )
 
-// pageFloor is the CPU time up to which no page fails. Checking each service against all permissions takes 7 ms on a slow machine.
+// pageFloor is the CPU time up to which no page fails. It is above floor, because the page of services takes 7 ms on a slow machine.
 const pageFloor = 10 * time.Millisecond
 
 // atMost returns a judge of the factor between the costs.
