@@ -16,6 +16,8 @@ var reasons = map[string]string{
 	"keys":         "lists and searches of configurations scan all keys; see docs/performance.md",
 	"applications": "applications and their calls are derived from all instances and subscriptions; see docs/performance.md",
 	"fleet":        "no index leads from an address or a client to its instances, connections and listeners; see docs/performance.md",
+	"counts":       "clients are counted over all connections, and a user's rights are picked from all permissions; see docs/performance.md",
+	"verdicts":     "each verdict on a rollout judges all services, and a canary's fetch saves the state of all; see docs/performance.md",
 	"writes":       "a change of the accounts or of the marks of maintenance copies all of them, which takes a few milliseconds at their limits",
 	"erases":       "a content is gone from the disk only after new snapshots of the whole store",
 	"all":          "the input is a whole namespace or store, and the answer only a summary",
