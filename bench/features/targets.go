@@ -39,7 +39,8 @@ serve ! all
   config apply -n n1 {dir}/bases ! all`
 )
 
-// pageFloor is the CPU time up to which no page fails. It is above floor, because the page of services takes 7 ms on a slow machine.
+// pageFloor replaces floor for the table pages. It is higher, because a page of services takes 7 ms on a slow machine
+// for a user with 500 permissions.
 const pageFloor = 10 * time.Millisecond
 
 // atMost returns a judge of the factor between the costs.

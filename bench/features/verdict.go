@@ -17,7 +17,7 @@ var reasons = map[string]string{
 	"applications": "applications and their calls are derived from all instances and subscriptions; see docs/performance.md",
 	"fleet":        "no index leads from an address or a client to its instances, connections and listeners; see docs/performance.md",
 	"counts":       "clients are counted over all connections, and a user's rights are picked from all permissions; see docs/performance.md",
-	"verdicts":     "each verdict on a rollout judges all services, and a canary's fetch saves the state of all; see docs/performance.md",
+	"verdicts":     "each check of a rollout visits all services, and their state is saved when a client fetches the new content; see docs/performance.md",
 	"indexes":      "a query for rare records reads the indexes of the history's files; see docs/performance.md",
 	"permissions":  "a new namespace is checked against all roles and permissions; see docs/performance.md",
 	"writes":       "a change of the accounts or of the marks of maintenance copies all of them, which takes a few milliseconds at their limits",
